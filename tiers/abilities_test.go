@@ -13,19 +13,11 @@ import (
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
-	"likectl/pkg/store/sqlite"
-	"likectl/tiers/internal/abilities"
+	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/internal/usersets"
 )
-
-func TestAbilitiesOfEachEngine(t *testing.T) {
-	file := new(sqlite.Store)
-	server := new(postgres.Store)
-	require.Equal(t, abilities.Database{SQL: file, Sets: file}, abilities.Of(file))
-	require.Equal(t, abilities.Database{SQL: server, Sets: server, Server: server, Pages: server, Moves: server, Turns: server, Recounts: server}, abilities.Of(server))
-}
 
 type atGeneration7 struct{ *postgres.Store }
 
@@ -34,7 +26,7 @@ func (atGeneration7) SetGeneration(context.Context) (int64, error) { return 7, n
 func TestTheLogTiersGetTheirBackendsAbilities(t *testing.T) {
 	db := atGeneration7{}
 	tier := &Tier{cfg: config.Default(), log: slog.New(slog.DiscardHandler)}
-	tier.stores = Stores{All: db, Databases: []Database{db}, Cache: new(redis.Store), Log: new(kafka.Late)}
+	tier.stores = Stores{All: db, Databases: []sqlstore.Database{db}, Cache: new(redis.Store), Log: new(kafka.Late)}
 	tier.Ledgers = tier.stores.Ledgers("")
 
 	b := tier.unguarded(nil)

@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/journal"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
 )
@@ -19,7 +18,7 @@ func (s *Stores) Journals() []journal.Reader {
 	if several := s.several(); several != nil {
 		return several.FollowJournals()
 	}
-	return []journal.Reader{sqlstore.Of(s.Databases[0]).FollowJournal()}
+	return []journal.Reader{s.Databases[0].FollowJournal()}
 }
 
 // Journals is like [Stores.Journals], but lets the caches last until a database's circuit breaker has closed.
@@ -67,14 +66,14 @@ func (s *Stores) SpreadRows() tables.Reader {
 	if several := s.several(); several != nil {
 		return several.SpreadRows()
 	}
-	return sqlstore.Of(s.Databases[0]).Tables()
+	return s.Databases[0].Tables()
 }
 
 // Sharing returns the means to share viewers' blocks and follows in Redis, or nil. It costs a new viewer up to three more
 // round trips, so it is on only in a service that is large enough to have spread its items.
 func (t *Tier) Sharing() *visibility.Sharing {
 	all := t.stores.several()
-	first := t.stores.abilitiesOf(0).Server
+	first := t.stores.shared(0)
 	if all == nil || first == nil || t.cache == nil {
 		return nil
 	}

@@ -6,7 +6,6 @@ import (
 
 	"likectl/pkg/clock"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 )
 
 // closeClockEvery replaces tier1.ClockEvery at tiers where each like waits for twice the clock error. The shorter interval
@@ -20,7 +19,7 @@ const clockWarnEvery = time.Minute
 // Tier 1 can accept writes without that reading, because row locks determine the order of its operations.
 func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Edges, every time.Duration) *clock.Clock {
 	if len(t.stores.Databases) > 0 {
-		clk.KeepIn(sqlstore.Of(t.stores.Databases[0]).Tables())
+		clk.KeepIn(t.stores.Databases[0].Tables())
 	}
 	t.opened.Go(ctx, "clock", func(ctx context.Context) {
 		var said time.Time

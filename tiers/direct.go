@@ -63,11 +63,8 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 
 	deps := tier2.Deps{
 		Primary: reportingStore{roleStore{s.All, &t.role}, done}, Cells: roleCells{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
-		Stored:       s.Databases[0],
+		Stored: s.Databases[0], SetSource: s.Databases[0], SetCache: roleSets{s.Cache, &t.role},
 		PrimaryGuard: primary, CacheGuard: cache,
-	}
-	if source := s.abilitiesOf(0).Sets; source != nil {
-		deps.SetSource, deps.SetCache = source, roleSets{s.Cache, &t.role}
 	}
 	replica, err := t.addDatabase(primary)
 	if err != nil {

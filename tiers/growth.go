@@ -22,7 +22,7 @@ func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
 	if len(b.Clusters) > 1 {
 		b.Beats = t.stores.Cache.BeatsByDatabase(len(b.Clusters), allowed.Load)
 	}
-	db := t.stores.abilitiesOf(0).Server
+	db := t.stores.shared(0)
 	if db == nil { // an embedded service is a single process, so spreading would not help
 		return nil
 	}
@@ -37,13 +37,13 @@ func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
 // aggregators from counting their likes. The worker unfreezes the slots if the moving command has died. It acts only
 // while the leads function returns true.
 func (t *Tier) recoverMoves(ctx context.Context, leads func() bool) {
-	first := t.stores.abilitiesOf(0).Moves
+	first := t.stores.shared(0)
 	if first == nil || len(t.stores.Databases) == 1 {
 		return
 	}
 	m := &slots.Mover{First: first, Log: t.stores.Log, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Kafka.Stripes}
 	for _, db := range t.stores.Databases {
-		m.Databases = append(m.Databases, sqlstore.SharedOf(db))
+		m.Databases = append(m.Databases, sqlstore.AsShared(db))
 	}
 	step := func(ctx context.Context) error {
 		if !leads() {

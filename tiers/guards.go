@@ -8,6 +8,7 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/probe"
 	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
 )
 
 // skipPingFor is how long the health check skips its ping after a successful commit. Under overload, a ping queues behind
@@ -75,18 +76,18 @@ func (t *Tier) databasePolicy() ladder.Policy {
 // reportingStore wraps a database and reports each transaction's outcome. It never sees writes that go only to the spool, because
 // a spooled write says nothing about the database's health.
 type reportingStore struct {
-	Store
+	clusters.DB
 	done func(error)
 }
 
 func (d reportingStore) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
-	err := d.Store.Commit(ctx, c, out)
+	err := d.DB.Commit(ctx, c, out)
 	d.done(err)
 	return err
 }
 
 func (d reportingStore) Add(ctx context.Context, adds []store.Add, dirty *int64, out []store.Added) error {
-	err := d.Store.Add(ctx, adds, dirty, out)
+	err := d.DB.Add(ctx, adds, dirty, out)
 	d.done(err)
 	return err
 }

@@ -16,7 +16,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/instanceid"
 	"likectl/tiers/internal/logtier"
@@ -147,16 +146,12 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	}
 
 	for n, db := range s.Databases {
-		able := s.abilitiesOf(n)
-		cluster := logtier.Cluster{Database: db, Sets: able.Sets}
-		if able.Sets == nil {
-			b.SetCache = nil
-		}
-		if able.Server != nil {
-			cluster.OutdateCache = able.Server.OutdateCache
+		cluster := logtier.Cluster{Database: db, Sets: db}
+		if shared := s.shared(n); shared != nil {
+			cluster.OutdateCache = shared.OutdateCache
 		}
 		if s.Follow != nil {
-			cluster.Slots = sqlstore.SharedOf(db)
+			cluster.Slots = s.shared(n)
 		}
 		b.Clusters = append(b.Clusters, cluster)
 	}

@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
 	"likectl/pkg/visibility"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/logtier"
@@ -92,7 +93,7 @@ type Tier struct {
 	// log itself once no aggregator is left.
 	Waiting func(context.Context) error
 	// Store combines all of the tier's stores. From tier 4 on, replays that are committed to it go through the log.
-	Store Store
+	Store clusters.DB
 	// Changes collects the counters that this process's aggregator has changed, and the users who liked hot items. Only
 	// tier 5 uses it.
 	Changes tier5.Changes

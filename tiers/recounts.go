@@ -7,7 +7,6 @@ import (
 
 	"likectl/pkg/changes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
 )
@@ -15,10 +14,10 @@ import (
 // startRecounters starts the repair of counts after lost commits. A process without an aggregator only reads its progress.
 // Until it ends, the database's counts are marked stale.
 func (t *Tier) startRecounters(ctx context.Context, s *splitledger.Store, b *logtier.Backends) {
-	if t.stores.abilitiesOf(0).Recounts == nil {
+	if t.stores.shared(0) == nil {
 		return
 	}
-	feed := &changes.Feed{Databases: []changes.Database{sqlstore.Of(t.stores.Databases[0])}, Log: t.log}
+	feed := &changes.Feed{Databases: []changes.Database{t.stores.Databases[0]}, Log: t.log}
 	for n := range t.stores.Databases {
 		r := &splitledger.Recounter{
 			Store:     s,
@@ -59,7 +58,7 @@ func (t *Tier) Recounts() (left int64, incomplete int) {
 // Recounting asks the databases for a recount that has not ended, and describes it. It returns "" if there is none.
 func (t *Tier) Recounting(ctx context.Context) (string, error) {
 	for n := range t.recounters {
-		state, err := t.stores.abilitiesOf(n).Recounts.Recount(ctx, t.cfg.Kafka.Topic)
+		state, err := t.stores.shared(n).Recount(ctx, t.cfg.Kafka.Topic)
 		if err != nil {
 			return "", err
 		}

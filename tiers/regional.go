@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/tier5"
 )
@@ -121,10 +120,7 @@ func (r regionalIDs) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (
 func (s Stores) Region(cfg config.Config) *tier5.Stores {
 	r := &tier5.Stores{
 		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, Follow: s.Follow,
-		All: s.All, Registers: s.Registers, Log: s.Log, Retention: cfg.Kafka.Retention,
-	}
-	for _, db := range s.Databases {
-		r.Databases = append(r.Databases, sqlstore.Of(db))
+		All: s.All, Databases: s.Databases, Registers: s.Registers, Log: s.Log, Retention: cfg.Kafka.Retention,
 	}
 	r.Flush = func(ctx context.Context) ([]int64, error) {
 		ledgers := make([]*splitledger.Ledger, len(s.Databases))

@@ -31,7 +31,7 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	n := len(t.sources)
 	t.sources = append(t.sources, database{breaker: breaker})
 	server := t.stores.replicaOf(n)
-	primary := t.stores.abilitiesOf(n).Server
+	primary := t.stores.shared(n)
 	if server == nil || primary == nil {
 		return nil, nil //nolint:nilnil // there is no replica
 	}
@@ -129,7 +129,7 @@ func (t *Tier) ReplicaLag() (lag time.Duration) {
 func (t *Tier) Sources() []preload.Database {
 	all := make([]preload.Database, len(t.stores.Databases))
 	for n := range all {
-		primary := t.stores.abilitiesOf(n).Pages
+		primary := t.stores.shared(n)
 		if primary == nil {
 			return nil
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 )
 
@@ -14,7 +13,7 @@ func (t *Tier) countedBefore(ctx context.Context) (time.Time, error) {
 	if t.stores.Engine != SQLite { // a store on Postgres is restored with a new topic
 		return time.Time{}, nil
 	}
-	note, err := sqlstore.Of(t.stores.Databases[0]).Tables().Note(ctx, tables.RestoredBesideLog)
+	note, err := t.stores.Databases[0].Tables().Note(ctx, tables.RestoredBesideLog)
 	if err != nil || note == "" {
 		return time.Time{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/redis"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/usersets"
@@ -119,12 +120,12 @@ func (r *role) dirty(ctx context.Context, db store.DirtyLog, age time.Duration, 
 
 // roleStore wraps tier 2's database to respect the migration role.
 type roleStore struct {
-	Store
+	clusters.DB
 	role *role
 }
 
 func (s roleStore) Dirty(ctx context.Context, age time.Duration, limit int) ([]store.Dirty, error) {
-	return s.role.dirty(ctx, s.Store, age, limit)
+	return s.role.dirty(ctx, s.DB, age, limit)
 }
 
 // roleDatabase wraps a log tier's database to respect the migration role.

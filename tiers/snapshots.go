@@ -27,7 +27,7 @@ func (t *Tier) watchSnapshots(ctx context.Context) {
 func (t *Tier) pollSnapshots(ctx context.Context) (failed error) {
 	var oldest time.Duration
 	for n := range t.stores.Databases {
-		server := t.stores.abilitiesOf(n).Server
+		server := t.stores.shared(n)
 		if server == nil {
 			continue
 		}

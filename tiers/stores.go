@@ -13,27 +13,14 @@ import (
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
+	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/tier1"
+	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/tier5"
 )
 
 // People erases and merges users.
 type People = logtier.People
-
-// Store presents all databases of a tier as a single store.
-type Store interface {
-	tier1.Store
-	clusters.DB
-}
-
-// Database is one of the databases that the slots are divided among.
-type Database interface {
-	Store
-	logtier.Database
-	fromlog.Database
-	store.CountLedger
-}
 
 // Log is a topic.
 type Log interface {
@@ -50,8 +37,8 @@ type Stores struct {
 	Engine Engine
 	// All presents the Databases as a single store. Slots maps each slot to its database. Follow, if not nil, tracks
 	// later slot moves.
-	All       Store
-	Databases []Database
+	All       sqlstore.Joined
+	Databases []sqlstore.Database
 	Slots     shard.Map
 	Follow    *slots.Follower
 
@@ -105,4 +92,24 @@ func (s *Stores) Ledgers(topic string) fromlog.Stores {
 		l.Databases = append(l.Databases, db)
 	}
 	return l
+}
+
+// shared returns a Postgres database with all its methods, and nil for SQLite.
+func (s *Stores) shared(database int) sqlstore.Shared {
+	return sqlstore.AsShared(s.Databases[database])
+}
+
+// several returns the store that routes among the databases, or nil if s.All is a single database.
+func (s *Stores) several() *clusters.Store {
+	all, _ := s.All.(*clusters.Store)
+	return all
+}
+
+// newLedger combines a database with the edge store.
+func (s *Stores) newLedger(database int, c splitledger.Config) *splitledger.Ledger {
+	c.Registers = s.Registers
+	c.Edits = s.Databases[database]
+	shared := s.shared(database)
+	c.Server, c.Turns, c.Recounts = shared, shared, shared
+	return splitledger.New(s.Databases[database], c)
 }

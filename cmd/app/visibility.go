@@ -7,7 +7,6 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/visibility"
 )
 
@@ -55,7 +54,7 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 	}
 
 	// t.Catalog reads the same databases, but its wrappers hide their other abilities.
-	databases := sqlstore.JoinedOf(t.Stores.All)
+	databases := t.Stores.All
 	guardConfig.Source = databases
 	guardConfig.Relations = databases
 	guardConfig.Rows = databases

@@ -82,7 +82,6 @@ func abilitiesOf(t *Tier) []ability {
 		{"the database preloads pages", t.Sources() != nil, none, all},
 		{"the database overlaps slow preloads", t.Sources() != nil && is[coalesce.SpareSource](t.Sources()[0].Primary), none, all},
 		{"the change feed sees failovers", is[store.SlotMaps](t.NewFeed().Databases[0]), none, all},
-		{"the tables fence a copier", is[tables.Fenced](rows), all, all},
 		{"the tables can be spread", is[tables.LayoutStore](rows), none, all},
 		{"the tables keep recent keys", is[tables.Recent](rows), none, all},
 		{"the tables sample their keys", has(rows, "SampleKeys"), none, all},

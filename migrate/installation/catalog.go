@@ -29,8 +29,8 @@ func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Resu
 
 func (t *Tier) changeCatalog(ctx context.Context, change func(context.Context, itemmerge.Stores, bulk.Writer) error) error {
 	write := func(ctx context.Context, s *tier5.Stores) error {
-		records := &itemmerge.Records{Recorder: sqlstore.Of(s.Databases[0]), Databases: tables.Map(s.Databases, tier5.Database.Tables)}
-		return change(ctx, itemmerge.Stores{Catalog: s.All, Records: records}, sqlstore.JoinedOf(s.All))
+		records := &itemmerge.Records{Recorder: s.Databases[0], Databases: tables.Map(s.Databases, sqlstore.Database.Tables)}
+		return change(ctx, itemmerge.Stores{Catalog: s.All, Records: records}, s.All)
 	}
 	if t.Stores.Regions == nil {
 		return write(ctx, t.Region())

@@ -11,7 +11,6 @@ import (
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/top"
 	"likectl/pkg/usage"
 )
@@ -39,7 +38,7 @@ func (t *Tier) NewFeed() *changes.Feed {
 		}
 	}
 	for _, db := range t.Stores.Databases {
-		f.Databases = append(f.Databases, sqlstore.Of(db))
+		f.Databases = append(f.Databases, db)
 	}
 	return f
 }

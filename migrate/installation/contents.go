@@ -16,6 +16,7 @@ import (
 	"likectl/pkg/store"
 	stored "likectl/pkg/store/profile"
 	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/sqlstore"
 	"likectl/tiers"
 )
 
@@ -103,7 +104,7 @@ func readFolder(ctx context.Context, cfg config.Config, registry migrate.Registr
 
 func embeddedStores(db *sqlite.Store) tiers.Stores {
 	// The zero value of Slots assigns all slots to this database.
-	return tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}}
+	return tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []sqlstore.Database{db}}
 }
 
 // side returns the serving side of the migration record, which must exist.

@@ -5,12 +5,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/store/sqlstore"
 	"likectl/tiers"
 )
 
 // watchedStore notes whether fmt was asked to print it.
 type watchedStore struct {
-	tiers.Store
+	sqlstore.Joined
 	printed bool
 }
 

@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
 	"likectl/pkg/spool"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/usage"
 	"likectl/tiers/tier2"
 )
@@ -50,7 +49,7 @@ func (t *Tier) openIDs(context.Context) error {
 	if t.Codec.Text = t.Config.IDs.Text(); !t.Codec.Any() {
 		return nil
 	}
-	own := guardedNames{sqlstore.JoinedOf(t.Stores.All), t}
+	own := guardedNames{t.Stores.All, t}
 	// No user has id 0, so its hash can serve as a secret that is the same in every copy of the store.
 	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide, Journal: t.Journal, Log: t.log}
 	c.Entries, c.Records = max(t.Config.Near.Items(), minNames), t.Records()

@@ -13,7 +13,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/usage"
 )
 
@@ -47,7 +46,7 @@ type byDatabase struct{ t *Tier }
 
 func (b byDatabase) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error) {
 	slots := b.t.Stores.Ledgers("").Slots
-	return sqlstore.Of(b.t.Stores.Databases[slots.Cluster(item)]).LatestLikers(ctx, c, item, after, limit)
+	return b.t.Stores.Databases[slots.Cluster(item)].LatestLikers(ctx, c, item, after, limit)
 }
 
 // DiagnoseLatestLikers warns if an item will soon have too many likers for order=latest without its index.

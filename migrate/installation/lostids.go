@@ -13,7 +13,6 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 )
 
@@ -24,7 +23,7 @@ func (t *Tier) lostIDs(ctx context.Context) (reconcile.LostIDs, error) {
 		return reconcile.LostIDs{}, nil
 	}
 	p, err := profile.Read(ctx, t.Tables()[0])
-	return reconcile.LostIDs{Text: p.IDs, Names: sqlstore.JoinedOf(t.Stores.All).Names}, err
+	return reconcile.LostIDs{Text: p.IDs, Names: t.Stores.All.Names}, err
 }
 
 // ScanIDs implements [reconcile.IDScan].

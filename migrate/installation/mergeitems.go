@@ -13,7 +13,6 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/tier5"
 )
 
@@ -53,7 +52,7 @@ func checkSlotsSettled(follower *slots.Follower, items ...likes.Item) error {
 
 // ItemMerges returns the stores that merge items.
 func (t *Tier) ItemMerges() itemmerge.Stores {
-	recorder := sqlstore.Of(t.Stores.Databases[0])
+	recorder := t.Stores.Databases[0]
 	return itemmerge.Stores{
 		Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere,
 		Settle: t.Config.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.backlogs.AwaitLocal, Drain: t.backlogs.DrainItem,
@@ -105,7 +104,7 @@ func (t *Tier) setTotalEverywhere(ctx context.Context, total store.StartingTotal
 		return err
 	}
 	_, err := t.peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
-		_, err := sqlstore.JoinedOf(there.All).SetStartingTotals(ctx, totals)
+		_, err := there.All.SetStartingTotals(ctx, totals)
 		return 0, err
 	})
 	return err

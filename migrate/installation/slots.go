@@ -14,7 +14,6 @@ import (
 	"likectl/pkg/slots"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
@@ -87,7 +86,7 @@ func checkMayMoveSlots(ctx context.Context, cfg config.Config, first *postgres.S
 
 // CheckSpread fails if items and text ids cannot be spread over the databases, as during a migration.
 func CheckSpread(ctx context.Context, m *slots.Mover, cfg config.Config) error {
-	first := sqlstore.SharedOf(m.First)
+	first := m.First
 	r, err := migrate.Load(ctx, first)
 	switch {
 	case err != nil:
@@ -101,7 +100,7 @@ func CheckSpread(ctx context.Context, m *slots.Mover, cfg config.Config) error {
 // CheckRegions fails unless the instances of all regions could follow a new move of slots or items in this region. A
 // move that has begun needs no other region.
 func CheckRegions(ctx context.Context, m *slots.Mover, cfg config.Config) error {
-	first := sqlstore.SharedOf(m.First)
+	first := m.First
 	pending, err1 := m.Pending(ctx)
 	p, err2 := profile.Read(ctx, first.Tables())
 	topology, err3 := tier5.ReadTopology(ctx, first.Tables())

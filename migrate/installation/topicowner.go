@@ -12,7 +12,6 @@ import (
 	"likectl/pkg/identity"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/usage"
 )
 
@@ -20,7 +19,7 @@ func (t *Tier) topicUser(ctx context.Context) (topics.User, error) {
 	if t.Identity() == "" || !t.Stores.Answered() || len(t.Config.Kafka.Addrs) == 0 {
 		return topics.User{}, nil
 	}
-	return topics.ReadUser(ctx, sqlstore.Of(t.Stores.Databases[0]), t.Identity(), t.Config.Kafka.Topic)
+	return topics.ReadUser(ctx, t.Stores.Databases[0], t.Identity(), t.Config.Kafka.Topic)
 }
 
 // confirmTopic is for a tier that has opened its log while the first database was down.

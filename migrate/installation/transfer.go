@@ -7,13 +7,12 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 )
 
 // transfer returns the SQL databases, which hold the catalog and the tallies at every tier.
 func (t *Tier) transfer() store.Transfer {
-	return sqlstore.JoinedOf(t.Stores.All)
+	return t.Stores.All
 }
 
 // Contents implements [store.Transfer].

@@ -11,7 +11,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"
-	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/tier5"
 )
 
@@ -88,7 +87,7 @@ func (a *applier) await(ctx context.Context, ends []store.LogBounds) error {
 func appliedOffsets(ctx context.Context, s *tier5.Stores) ([]int64, error) {
 	least := slices.Repeat([]int64{math.MaxInt64}, s.Layout.Partitions)
 	for n, db := range s.Databases {
-		leases, err := sqlstore.Of(db).Progress(ctx, s.Topic)
+		leases, err := db.Progress(ctx, s.Topic)
 		if err != nil {
 			return nil, err
 		}
@@ -109,8 +108,8 @@ func appliedOffsets(ctx context.Context, s *tier5.Stores) ([]int64, error) {
 func awaitNoLeases(ctx context.Context, s *tier5.Stores) error {
 	return backlog.Await(ctx, 2*stalledAfter, func() (held int64, _ error) {
 		for _, db := range s.Databases {
-			leases, err1 := sqlstore.Of(db).Progress(ctx, s.Topic)
-			now, err2 := sqlstore.Of(db).Now(ctx)
+			leases, err1 := db.Progress(ctx, s.Topic)
+			now, err2 := db.Now(ctx)
 			if err := errors.Join(err1, err2); err != nil {
 				return 0, err
 			}

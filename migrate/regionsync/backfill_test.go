@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 	"likectl/tiers"
@@ -36,9 +37,9 @@ func withLog(s *tier5.Stores) logged {
 	cfg := config.Default()
 	cfg.Tier, cfg.Region, cfg.Kafka.Partitions, cfg.Kafka.Stripes = 5, s.Region, 4, 2
 	cfg.Aggregate.Life = time.Second
-	db, _ := s.All.(tiers.Database)
+	db, _ := s.All.(sqlstore.Database)
 	log := memoryTopic{storetest.NewMemoryLog(4)}
-	stores := tiers.Stores{All: db, Databases: []tiers.Database{db}, Registers: s.Registers, Log: log, Dead: memoryTopic{storetest.NewMemoryLog(4)}}
+	stores := tiers.Stores{All: db, Databases: []sqlstore.Database{db}, Registers: s.Registers, Log: log, Dead: memoryTopic{storetest.NewMemoryLog(4)}}
 	return logged{stores.Region(cfg), log}
 }
 

@@ -8,13 +8,14 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
 
 // distant is a home region's database that gets further changes during each round of a copier.
 type distant struct {
-	tier5.Database
+	sqlstore.Database
 	meanwhile func() error
 }
 
@@ -53,7 +54,7 @@ func TestAnErasureReachesARegionWhileItemsKeepComing(t *testing.T) {
 	require.NoError(t, add())
 	require.NoError(t, home.All.BeginErase(ctx, []likes.UserID{5}, 0))
 	far := *home
-	far.Databases = []tier5.Database{distant{home.Databases[0], add}}
+	far.Databases = []sqlstore.Database{distant{home.Databases[0], add}}
 
 	f := following(own, &far)
 	f.due = likes.MaxClock.Time() // no comparison copies what the changes have missed

@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -58,7 +57,7 @@ func (p position) follows(epoch int64, home string) bool {
 
 // clockOf reads the clock of a region's first database, which is synchronized with those of the other regions.
 func clockOf(ctx context.Context, s *tier5.Stores) (time.Time, error) {
-	return sqlstore.Of(s.Databases[0]).Now(ctx)
+	return s.Databases[0].Now(ctx)
 }
 
 // follower keeps a region's catalog and erasures equal to the home region's.

@@ -121,10 +121,10 @@ func fill(ctx context.Context, own, home *tier5.Stores, epoch int64, r ranges.Ru
 // startFeed makes the joining region record its changes if the home region does. The copy is counted before
 // a server can start the feed.
 func startFeed(ctx context.Context, own, home *tier5.Stores) error {
-	on, err := sqlstore.Of(home.Databases[0]).Recording(ctx)
+	on, err := home.Databases[0].Recording(ctx)
 	for _, db := range own.Databases {
 		if on && err == nil {
-			err = sqlstore.Of(db).Record(ctx, true, false)
+			err = db.Record(ctx, true, false)
 		}
 	}
 	return err
@@ -262,5 +262,5 @@ func adoptKey(ctx context.Context, own, home *tier5.Stores) error {
 }
 
 func databasesOf(s *tier5.Stores) tables.Databases {
-	return tables.Databases{Stores: tables.Map(s.Databases, tier5.Database.Tables), Slots: s.Slots}
+	return tables.Databases{Stores: tables.Map(s.Databases, sqlstore.Database.Tables), Slots: s.Slots}
 }

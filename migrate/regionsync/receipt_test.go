@@ -20,7 +20,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
@@ -57,7 +56,7 @@ func TestAnErasureGetsItsReceiptBehindASlowLink(t *testing.T) {
 		return regions.Erasures(regions.Databases())
 	}
 	serve(own, farHome)
-	erasures, db := serve(home, farOwn), sqlstore.Of(home.Databases[0])
+	erasures, db := serve(home, farOwn), home.Databases[0]
 	queues := &copies.Region{
 		Databases: []copies.Database{db}, Feed: &changes.Feed{Databases: []changes.Database{db}},
 		Followers: []string{tier5.FollowerName("own")}, Followed: home.CatalogTables(),

@@ -13,7 +13,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
 	"likectl/tiers/tier5"
@@ -111,7 +110,7 @@ func (r *trio) change(t *testing.T, follow func(t *testing.T, own, home *tier5.S
 	_, _, err1 := r.old.All.PutItem(ctx, store.ItemChange{Item: privateItem, Level: visibility.Private})
 	_, err2 := r.old.All.PutBlock(ctx, store.Block{Blocker: 1, Blocked: 2}, true)
 	_, err3 := r.old.All.PutFollow(ctx, store.Follow{Follower: 1000, Followee: 1}, false)
-	_, err4 := sqlstore.JoinedOf(r.old.All).AddNames(ctx, []ids.Entry{{Key: 7, Digest: 1, Text: "new"}})
+	_, err4 := r.old.All.AddNames(ctx, []ids.Entry{{Key: 7, Digest: 1, Text: "new"}})
 	require.NoError(t, errors.Join(err1, err2, err3, err4, r.old.All.BeginErase(ctx, []likes.UserID{erasedUser}, 0)))
 	follow(t, r.fresh, r.old)
 	finishErasure(t, r.fresh)

@@ -16,6 +16,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
@@ -29,7 +30,7 @@ func onSQLite(t *testing.T, name string) *tier5.Stores {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, db.Close()) })
 	return &tier5.Stores{
-		Region: name, Databases: []tier5.Database{db}, All: db, Registers: db.EdgeRegisters(), Log: storetest.NewMemoryLog(1),
+		Region: name, Databases: []sqlstore.Database{db}, All: db, Registers: db.EdgeRegisters(), Log: storetest.NewMemoryLog(1),
 		Layout: shard.Layout{Partitions: 1, Stripes: 1}, Flush: func(context.Context) ([]int64, error) { return []int64{0}, nil },
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -69,7 +68,7 @@ func (r replica) writeTo(ctx context.Context, database int, batches ...tables.Ba
 			return cmp.Or(err, errTopologyChanged)
 		}
 	}
-	written, err := tables.WriteIf(ctx, db, tier5.TopologyNote, r.under.Text(), batches...)
+	written, err := db.WriteIf(ctx, tier5.TopologyNote, r.under.Text(), batches...)
 	if err == nil && !written {
 		return errTopologyChanged
 	}
@@ -96,6 +95,6 @@ func (r replica) keepLocalTextIDs(ctx context.Context, b *tables.Batch) error {
 	}
 	entries := tables.Map(b.Delete, func(row tables.Row) ids.Entry { return ids.Entry{Key: row.N[0], Digest: row.N[1], Text: row.Bytes} })
 	b.Delete = nil
-	_, err := sqlstore.JoinedOf(r.home.All).AddNames(ctx, entries)
+	_, err := r.home.All.AddNames(ctx, entries)
 	return err
 }

@@ -118,7 +118,7 @@ type fence struct {
 var errRangeTaken = likes.Errorf(likes.ErrFenced, "another process has begun to copy the same views and shares")
 
 func (f fence) Write(ctx context.Context, batches ...tables.Batch) error {
-	written, err := tables.WriteIf(ctx, f.Store, f.note, f.token, batches...)
+	written, err := f.WriteIf(ctx, f.note, f.token, batches...)
 	if err == nil && !written {
 		return errRangeTaken
 	}

@@ -14,7 +14,6 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -28,7 +27,7 @@ func onTwo(t *testing.T, name string) (*tier5.Stores, *slots.Mover) {
 	halves, err2 := shard.Aligned(2)
 	s.Databases, s.Slots, s.Follow = append(s.Databases, second), halves, slots.New([]store.SlotMaps{first, second}, store.SlotMap{Home: halves})
 	require.NoError(t, errors.Join(err1, err2, second.Tables().Adopt(ctx, key), s.Follow.Begin(ctx)))
-	s.All, err1 = clusters.New(halves, []clusters.DB{first, second})
+	s.All, err1 = clusters.New(halves, []clusters.Member{first, second})
 	require.NoError(t, err1)
 	return s, &slots.Mover{First: first, Databases: []slots.Database{first, second}}
 }
@@ -44,7 +43,7 @@ func TestRegionsCopyItemsWhileTheySpread(t *testing.T) {
 		for range 8 {
 			added++
 			_, _, err1 := home.All.PutItem(ctx, store.ItemChange{Item: likes.Item{Type: 1, ID: likes.ItemID(added)}})
-			_, err2 := sqlstore.JoinedOf(home.All).AddNames(ctx, []ids.Entry{{Key: int64(added), Digest: 1, Text: "name"}})
+			_, err2 := home.All.AddNames(ctx, []ids.Entry{{Key: int64(added), Digest: 1, Text: "name"}})
 			require.NoError(t, errors.Join(err1, err2))
 		}
 	}
@@ -85,7 +84,7 @@ func TestRegionsCopyItemsWhileTheySpread(t *testing.T) {
 	require.Less(t, len(rowsOf(t, own, tables.Items)), added)
 
 	outdated := *home
-	outdated.Databases, outdated.All = home.Databases[:1], sqlstore.Of(home.Databases[0])
+	outdated.Databases, outdated.All = home.Databases[:1], home.Databases[0]
 	items := catalogCopier(own, &outdated, topology)
 	items.Tables = []*tables.Table{tables.Items}
 	err = items.Copy(ctx, copier.Position{}, func(copier.Page) error { return nil })

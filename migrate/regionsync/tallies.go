@@ -13,7 +13,6 @@ import (
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 )
 
@@ -105,7 +104,7 @@ func (p pair) copyEvents(ctx context.Context, rows []tables.Row) error {
 			adds = append(adds, likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: e.Counter, Item: e.Item}, Event: e.id})
 			continue
 		}
-		if _, err := sqlstore.JoinedOf(p.to.All).SetStartingTotals(ctx, []store.StartingTotal{total}); err != nil {
+		if _, err := p.to.All.SetStartingTotals(ctx, []store.StartingTotal{total}); err != nil {
 			return err
 		}
 	}

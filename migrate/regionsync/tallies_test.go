@@ -10,18 +10,17 @@ import (
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 )
 
 func TestATotalIsNotCopiedIntoAMovingSlot(t *testing.T) {
 	ctx, item, p := t.Context(), likes.Item{Type: 1, ID: 1}, pair{from: onSQLite(t, "from"), to: onSQLite(t, "to")}
-	_, err := sqlstore.JoinedOf(p.from.All).SetStartingTotals(ctx, []store.StartingTotal{{Key: store.Key{Counter: likes.Views, Item: item}, N: 500}})
+	_, err := p.from.All.SetStartingTotals(ctx, []store.StartingTotal{{Key: store.Key{Counter: likes.Views, Item: item}, N: 500}})
 	require.NoError(t, err)
 	var moving store.SlotMap
 	moving.States[shard.Slot(item)] = store.SlotFrozen
-	settled := p.to.All
-	p.to.All, err = clusters.Following(slots.New(nil, moving), []clusters.DB{settled})
+	settled := p.to.Databases[0]
+	p.to.All, err = clusters.Following(slots.New(nil, moving), []clusters.Member{settled})
 	require.NoError(t, err)
 	require.ErrorContains(t, p.copyEvents(ctx, rowsOf(t, p.from, tables.Events)), "is being moved")
 	require.Empty(t, rowsOf(t, p.to, tables.Counters))

@@ -62,7 +62,7 @@ func (m feedHandover) Retire(ctx context.Context, j *migrate.Job, closed migrate
 
 func (m feedHandover) mark(ctx context.Context, k outbox.Kind) (recording bool, err error) {
 	for i := range m.serving.Stores.Databases {
-		id, err := m.serving.database(i).Mark(ctx, k)
+		id, err := m.serving.Stores.Databases[i].Mark(ctx, k)
 		if err != nil {
 			return false, err
 		}

@@ -75,7 +75,7 @@ func (t logged) Scan(ctx context.Context, cursor []byte, limit int) (rs []store.
 		}
 	}
 	a := at.After
-	rs, e, err := t.database(at.Database).ScanEdges(ctx,
+	rs, e, err := t.Stores.Databases[at.Database].ScanEdges(ctx,
 		likes.Edge{Counter: likes.Counter(a[0]), Item: likes.Item{Type: likes.ItemType(a[1]), ID: likes.ItemID(a[2])}, User: likes.UserID(a[3])}, limit) //nolint:gosec // the values came from fields of these types
 	if err != nil {
 		return nil, nil, err
@@ -101,7 +101,7 @@ func (t logged) Get(ctx context.Context, edges []likes.Edge, out []store.EdgeAt)
 func (t logged) EdgeStores() (store.Registers, tables.Databases) {
 	d := tables.Databases{Slots: *t.home()}
 	for i := range t.Stores.Databases {
-		d.Stores = append(d.Stores, t.database(i).Tables())
+		d.Stores = append(d.Stores, t.Stores.Databases[i].Tables())
 	}
 	return t.Stores.Registers, d
 }

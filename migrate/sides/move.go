@@ -11,7 +11,6 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/sqlstore"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
@@ -28,10 +27,6 @@ type Tier struct {
 	// data folder, and is nil on real servers.
 	OpenRegion func(context.Context, config.Config, RegionStores) (s *tier5.Stores, release func(), err error)
 	Embedded   regionsync.Operator
-}
-
-func (t *Tier) database(i int) sqlstore.Database {
-	return sqlstore.Of(t.Stores.Databases[i])
 }
 
 // Move returns the implementation of the current move in r. The receiver must be the serving tier, and the source and the
@@ -99,9 +94,9 @@ func (t *Tier) dropEdges(ctx context.Context, own config.Config, r *migrate.Reco
 		}
 	}
 	for i := range t.Stores.Databases {
-		drop := t.database(i).DropEdges
+		drop := t.Stores.Databases[i].DropEdges
 		if side.Needs().Registers {
-			drop = t.database(i).DropEdgeCounts
+			drop = t.Stores.Databases[i].DropEdgeCounts
 		}
 		if err := drop(ctx); err != nil {
 			return err

@@ -77,7 +77,7 @@ func (p planner) checkSQLite(ctx context.Context, path, record string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(migrate.CheckTarget(ctx, p.t.database(0).Tables(), db.Tables()), p.checkRegistry(ctx, file), db.Close())
+	return errors.Join(migrate.CheckTarget(ctx, p.t.Stores.Databases[0].Tables(), db.Tables()), p.checkRegistry(ctx, file), db.Close())
 }
 
 func (p planner) checkPostgres(ctx context.Context, cfg config.Config, side migrate.Side) error {
@@ -88,7 +88,7 @@ func (p planner) checkPostgres(ctx context.Context, cfg config.Config, side migr
 		return err
 	}
 	defer func() { _ = db.Close() }() // read-only, so a close error loses nothing
-	if err := migrate.CheckTarget(ctx, p.t.database(0).Tables(), db.Tables()); err != nil {
+	if err := migrate.CheckTarget(ctx, p.t.Stores.Databases[0].Tables(), db.Tables()); err != nil {
 		return err
 	}
 	if indexed, err := db.IndexedByTime(ctx); err != nil {

@@ -102,7 +102,7 @@ func (t *Tier) regionsMove(own config.Config, r *migrate.Record) migrate.Move {
 				return nil, fmt.Errorf("%w; if it is lost for good, run `likectl regions leave %s`", err, name)
 			}
 			defer release()
-			status, err := migrate.Control{Registry: sqlstore.SharedOf(s.Databases[0])}.Do(ctx, migrate.Request{Action: migrate.ActionStatus})
+			status, err := migrate.Control{Registry: sqlstore.AsShared(s.Databases[0])}.Do(ctx, migrate.Request{Action: migrate.ActionStatus})
 			return status.Instances, err
 		},
 	}

@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/placement"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -25,7 +26,7 @@ type regionalRepartition struct{ repartition }
 var _ migrate.Lockstep = regionalRepartition{}
 
 func postgresOf(s *tier5.Stores) []*postgres.Store {
-	return tables.Map(s.Databases, func(db tier5.Database) *postgres.Store {
+	return tables.Map(s.Databases, func(db sqlstore.Database) *postgres.Store {
 		return db.(*postgres.Store) //nolint:forcetypeassert // the region is on real servers
 	})
 }

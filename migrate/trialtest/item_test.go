@@ -237,7 +237,7 @@ func dividedStore(t *testing.T) *clusters.Store {
 	}
 	first, second := postgresStore(t), postgresStore(t)
 	require.NoError(t, slots.New([]store.SlotMaps{first, second}, store.SlotMap{Home: home}).Begin(t.Context()))
-	dbs := []clusters.DB{first, second}
+	dbs := []clusters.Member{first, second}
 	for _, db := range slots.CatalogOf(dbs) {
 		require.NoError(t, db.SetLayout(t.Context(), 0, tables.Layout{Version: 1, Home: home, Spread: true}))
 	}

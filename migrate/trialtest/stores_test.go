@@ -15,16 +15,16 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tier5"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
 // database is a store with the trial's migration, and plain SQL access to it.
 type database struct {
-	tier5.Database
+	sqlstore.Database
 	types store.ItemTypes
 	sql   *sql.DB
 	// columnsSQL lists the schema as "table.column".

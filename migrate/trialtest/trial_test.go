@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
@@ -85,7 +86,7 @@ func TestMigrationBetweenEngines(t *testing.T) {
 }
 
 func TestARegionJoins(t *testing.T) {
-	region := func(name string, slots shard.Map, dbs ...tier5.Database) *tier5.Stores {
+	region := func(name string, slots shard.Map, dbs ...sqlstore.Database) *tier5.Stores {
 		edges, _ := openSQLite(t).Database.(*sqlite.Store)
 		return &tier5.Stores{
 			Region: name, Databases: dbs, Slots: slots, Registers: edges.EdgeRegisters(), Log: storetest.NewMemoryLog(1),

@@ -28,6 +28,7 @@ import (
 // Database is one of a service's SQL databases.
 type Database interface {
 	outbox.Store
+	outbox.ListReader
 	Tables() tables.Store
 	HashUser(likes.UserID) store.UserHash
 }

@@ -45,7 +45,7 @@ func (c comparison) all(ctx context.Context) (report Report, err error) {
 func (m *Mover) comparesEdges(r *Record) bool { return r.Rows <= m.MaxFrozen }
 
 func (c comparison) allCounts(ctx context.Context) (int64, error) {
-	return c.counts(ctx, func(n int) tables.Pager { return countPages(c.countsOf(n), c.r) })
+	return c.counts(ctx, func(n int) tables.Pager { return countPages(c.Databases[n], c.r) })
 }
 
 // someCounters compares the counters with the given keys, which must be sorted and distinct.
@@ -56,7 +56,7 @@ func (c comparison) someCounters(ctx context.Context, keys []store.Key) error {
 		return err
 	}
 	sets := slices.DeleteFunc(slices.Clone(keys), func(k store.Key) bool { return k.Counter.IsTally() })
-	_, err := c.counts(ctx, func(n int) tables.Pager { return someCounts(c.countsOf(n), c.r, sets) })
+	_, err := c.counts(ctx, func(n int) tables.Pager { return someCounts(c.Databases[n], c.r, sets) })
 	return err
 }
 
@@ -71,7 +71,7 @@ func (c comparison) lookUp(t *tables.Table, keys []tables.Row, convert func(tabl
 	return func(n int) tables.Pager {
 		return func(ctx context.Context, _ *tables.Row) (rows []tables.Row, _ *tables.Row, err error) {
 			err = try(ctx, func() (err error) {
-				rows, err = c.watchedOf(n).Tables().Get(ctx, t, keys)
+				rows, err = c.Databases[n].Tables().Get(ctx, t, keys)
 				return err
 			})
 			slices.SortFunc(rows, t.Compare)
@@ -103,7 +103,7 @@ func (c comparison) counts(ctx context.Context, read rowsIn) (int64, error) {
 	if !c.r.striped() {
 		return 0, nil
 	}
-	put := c.writing(ctx, func(b tables.Batch) error { return c.countsOf(c.r.Target).Tables().Write(ctx, b) })
+	put := c.writing(ctx, func(b tables.Batch) error { return c.Databases[c.r.Target].Tables().Write(ctx, b) })
 	return tables.Sync(ctx, read(c.r.Source), read(c.r.Target), edgeCounts, (*tables.Batch).Repair, put)
 }
 

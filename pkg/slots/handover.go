@@ -128,10 +128,8 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	}
 
 	// The change feed must receive the source database's pending changes before the target database adds newer changes.
-	if source, ok := m.Databases[r.Source].(outbox.Store); ok {
-		if err := outbox.Drain(ctx, source, h.freeze); err != nil {
-			return report, err
-		}
+	if err := outbox.Drain(ctx, m.Databases[r.Source], h.freeze); err != nil {
+		return report, err
 	}
 	killpoint.Here("slots verified")
 

@@ -15,6 +15,9 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/recount"
+	"likectl/pkg/store/registry"
 	"likectl/pkg/store/tables"
 )
 
@@ -46,6 +49,11 @@ const (
 type Database interface {
 	store.SlotMaps
 	store.SlotRows
+	store.CountLedger
+	store.CounterWatcher
+	outbox.Store
+	recount.Database
+	Tables() tables.Store
 	Commit(ctx context.Context, c store.Commit, out []store.Written) error
 	Add(ctx context.Context, adds []store.Add, dirty *int64, out []store.Added) error
 	Progress(ctx context.Context, topic string) ([]store.Progress, error)
@@ -53,17 +61,23 @@ type Database interface {
 	Unfinished(ctx context.Context, limit int) ([]likes.UserID, error)
 }
 
+// First is database 0, which also has the service's registry.
+type First interface {
+	store.SlotMover
+	registry.Registry
+	Tables() tables.Store
+}
+
 // Mover moves slots.
 type Mover struct {
 	// Databases lists all databases by number. First is database 0, which stores the [Record] of the running move.
 	Databases []Database
-	First     store.SlotMover
+	First     First
 	// Log and Topic identify the databases' log. Log may be nil if only Clean is
 	// used.
 	Log   store.Log
 	Topic string
-	// Stripes is the number of stripes in the log ([shard.Layout]). If it is positive, each database must also implement
-	// [store.CountLedger] and have a Tables method.
+	// Stripes is the number of stripes in the log ([shard.Layout]).
 	Stripes int
 	// MaxFrozen limits the number of edges that may have to be compared while counting is paused. Edges are verified
 	// like counters only if the source and target databases together have at most MaxFrozen edges, in all slots.
@@ -382,7 +396,6 @@ func (m *Mover) publishMap(ctx context.Context, newest store.SlotMap, fence map[
 // run continues a move until it is complete.
 func (m *Mover) run(ctx context.Context, r *Record) (Report, error) {
 	defer m.unwatch(ctx, r.databases()...)
-	m.warnOfMissingAbilities(r)
 	if err := m.stepBack(ctx, r); err != nil {
 		return Report{}, err
 	}

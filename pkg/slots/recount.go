@@ -8,18 +8,16 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
-	"likectl/pkg/store/recount"
 )
 
 // A recount repairs only the counters in its own database, so slots must stay in that database until it has ended.
 
 // checkRecount returns ErrNotYet while a recount runs in the source database.
 func (m *Mover) checkRecount(ctx context.Context, r *Record) error {
-	source, ok := m.Databases[r.Source].(recount.Database)
-	if !ok || !r.striped() {
+	if !r.striped() {
 		return nil
 	}
-	state, err := source.Recount(ctx, r.Topic)
+	state, err := m.Databases[r.Source].Recount(ctx, r.Topic)
 	if err != nil || state.Left() == 0 {
 		return err
 	}

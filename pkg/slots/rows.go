@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
@@ -51,27 +50,22 @@ func pages[Row, Key any](read func(context.Context, *shard.Set, Key, int) (store
 // source database is nil, syncPlain deletes those rows from the target database instead. It returns the number of
 // rows deleted.
 func syncPlain(ctx context.Context, from, to Database, of *shard.Set, tick func(context.Context) error) (removed int64, err error) {
-	type plain interface{ Tables() tables.Store }
 	var source tables.Pager = tables.NoRows
 	all := tables.All()
-	if _, ok := to.(countDatabase); ok && from == nil {
+	if from == nil {
 		all = append(all, edgeCounts)
 	}
 	for _, t := range all {
 		if t.Home != tables.BySlot || t == tables.Edges || t == tables.Counters || t == tables.Events {
 			continue
 		}
-		db, readable := from.(plain)
-		target, writable := to.(plain)
-		if !writable || !readable && from != nil {
-			return removed, fmt.Errorf("a database has no method Tables, which moving %s needs", t.Name)
-		} else if readable {
-			source = t.Pages(db.Tables(), nil, tables.Page)
+		if from != nil {
+			source = t.Pages(from.Tables(), nil, tables.Page)
 		}
 		moving := func(r tables.Row) bool { return of.Has(t.ItemOf(r)) }
-		_, err := tables.Sync(ctx, source.Where(moving), t.Pages(target.Tables(), nil, tables.Page).Where(moving), t, (*tables.Batch).Repair, func(b tables.Batch) error {
+		_, err := tables.Sync(ctx, source.Where(moving), t.Pages(to.Tables(), nil, tables.Page).Where(moving), t, (*tables.Batch).Repair, func(b tables.Batch) error {
 			removed += int64(len(b.Delete))
-			return errors.Join(target.Tables().Write(ctx, b), tick(ctx))
+			return errors.Join(to.Tables().Write(ctx, b), tick(ctx))
 		})
 		if err != nil {
 			return removed, err

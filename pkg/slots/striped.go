@@ -22,12 +22,6 @@ import (
 //   - One process may try to switch the owner while another tries to cancel the freeze. Both must write the next version
 //     of the map to the target database, and only the first write succeeds.
 
-// countDatabase is a [Database] that has the counts of tier 4.
-type countDatabase interface {
-	store.CountLedger
-	Tables() tables.Store
-}
-
 // edgeCounts describes the columns of edge_counts that an unsharded counter needs. It is not passed to
 // [tables.Declare], because backups and migrations rebuild the table from the edges.
 var edgeCounts = &tables.Table{Name: "edge_counts", Home: tables.BySlot, Keys: 4, Columns: []tables.Column{
@@ -45,12 +39,8 @@ const redoTimeout = 20 * time.Second
 
 func (r *Record) striped() bool { return r.Stripes > 0 }
 
-func (m *Mover) countsOf(database int) countDatabase {
-	return m.Databases[database].(countDatabase) //nolint:forcetypeassert // required if Mover.Stripes is positive
-}
-
 // countPages reads the set counters of the moving slots from db.
-func countPages(db countDatabase, r *Record) tables.Pager {
+func countPages(db Database, r *Record) tables.Pager {
 	read := func(ctx context.Context, of *shard.Set, after store.Key, limit int) (page store.SlotPage[store.Counted, store.Key], err error) {
 		keys, err := db.CountKeys(ctx, after, limit)
 		if err != nil || len(keys) == 0 {
@@ -65,7 +55,7 @@ func countPages(db countDatabase, r *Record) tables.Pager {
 }
 
 // someCounts reads the set counters with the given sorted keys from db, as one page.
-func someCounts(db countDatabase, r *Record, keys []store.Key) tables.Pager {
+func someCounts(db Database, r *Record, keys []store.Key) tables.Pager {
 	return func(ctx context.Context, _ *tables.Row) ([]tables.Row, *tables.Row, error) {
 		var snap store.CountSnapshot
 		err := try(ctx, func() (err error) {
@@ -91,7 +81,7 @@ func countRow(c store.Counted) tables.Row {
 // those records after writing the edges to Cassandra.
 func (h *hold) awaitRedo(ctx context.Context) error {
 	for began := time.Now(); time.Since(began) < redoTimeout; _ = retry.Sleep(ctx, 50*time.Millisecond) {
-		snap, err := h.countsOf(h.r.Source).ReadCounts(ctx, store.CountQuery{Topic: h.r.Topic, Partitions: h.r.parts(), Redo: true})
+		snap, err := h.Databases[h.r.Source].ReadCounts(ctx, store.CountQuery{Topic: h.r.Topic, Partitions: h.r.parts(), Redo: true})
 		if err != nil || len(slices.Concat(snap.Redo...)) == 0 {
 			return err
 		}
@@ -120,10 +110,10 @@ var errOvertaken = likes.Errorf(likes.ErrFenced, "another process has changed th
 
 // restoreShards splits each moved counter into shards again, if the counter was sharded in the source database.
 func (m *Mover) restoreShards(ctx context.Context, r *Record) error {
-	all, err := m.countsOf(r.Source).ShardedCounts(ctx)
+	all, err := m.Databases[r.Source].ShardedCounts(ctx)
 	for _, was := range all {
 		if err == nil && r.set.Has(was.Item) {
-			err = m.countsOf(r.Target).Reshape(ctx, was.Key, func(s *store.Shape) (bool, error) {
+			err = m.Databases[r.Target].Reshape(ctx, was.Key, func(s *store.Shape) (bool, error) {
 				s.Shards, s.Cause, s.Rate, s.BusyAt = was.Shards, was.Cause, was.Rate, was.BusyAt
 				return true, nil
 			})

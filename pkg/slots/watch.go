@@ -24,17 +24,6 @@ import (
 //
 // Nothing of this outlives the process: a resumed move compares all rows again.
 
-// watchedDatabase is a [Database] that can list its changed counters.
-type watchedDatabase interface {
-	store.CounterWatcher
-	Tables() tables.Store
-}
-
-func (m *Mover) watchedOf(database int) watchedDatabase {
-	db, _ := m.Databases[database].(watchedDatabase)
-	return db
-}
-
 // watch is the knowledge of which rows may differ between the source and target databases.
 type watch struct {
 	*Mover
@@ -92,10 +81,7 @@ func (w *watch) begin(ctx context.Context) error {
 	}
 	w.version = newest.Version
 	for _, n := range w.r.databases() {
-		db := w.watchedOf(n)
-		if db == nil {
-			return fmt.Errorf("database %d cannot list its changed counters: %w", n, errors.ErrUnsupported)
-		}
+		db := w.Databases[n]
 		if err := try(ctx, func() error { return db.WatchCounters(ctx) }); err != nil {
 			return err
 		}
@@ -108,7 +94,7 @@ func (w *watch) readStates(ctx context.Context) ([]string, error) {
 	states := make([]string, 2)
 	for i, n := range w.r.databases() {
 		err := try(ctx, func() (err error) {
-			states[i], err = w.watchedOf(n).CounterWatch(ctx)
+			states[i], err = w.Databases[n].CounterWatch(ctx)
 			return err
 		})
 		if err != nil {
@@ -138,7 +124,7 @@ func (w *watch) markDiffering(ctx context.Context) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	return try(ctx, func() error { return w.watchedOf(w.r.Source).MarkCounters(ctx, keys) })
+	return try(ctx, func() error { return w.Databases[w.r.Source].MarkCounters(ctx, keys) })
 }
 
 // recordLogged adds an edge that the log has named to the next comparison, if edges are being watched.
@@ -150,7 +136,7 @@ func (w *watch) recordLogged(e likes.Edge) {
 
 // shrink compares the rows that may differ again and again, until few are left or their number stops falling.
 func (w *watch) shrink(ctx context.Context) error {
-	settle := func(db watchedDatabase, changes []store.CounterChange) error {
+	settle := func(db Database, changes []store.CounterChange) error {
 		return try(ctx, func() error { return db.SettleCounters(ctx, changes) })
 	}
 	for before := int64(math.MaxInt64); ; {
@@ -169,12 +155,12 @@ func (w *watch) shrink(ctx context.Context) error {
 }
 
 // compareChanged compares the rows that may differ, and returns their number. It calls done after each page of counters.
-func (w *watch) compareChanged(ctx context.Context, c comparison, done func(watchedDatabase, []store.CounterChange) error) (int64, error) {
+func (w *watch) compareChanged(ctx context.Context, c comparison, done func(Database, []store.CounterChange) error) (int64, error) {
 	edges := slices.Collect(maps.Keys(w.unsure))
 	clear(w.unsure)
 	total := int64(len(edges))
 	for _, n := range w.r.databases() {
-		db := w.watchedOf(n)
+		db := w.Databases[n]
 		err := walkChanges(ctx, db, func(changes []store.CounterChange) error {
 			keys := w.movingKeys(changes)
 			total += int64(len(keys))
@@ -202,7 +188,7 @@ func (w *watch) movingKeys(changes []store.CounterChange) []store.Key {
 	return slices.DeleteFunc(slices.Compact(keys), func(k store.Key) bool { return !w.r.set.Has(k.Item) })
 }
 
-func walkChanges(ctx context.Context, db watchedDatabase, visit func([]store.CounterChange) error) error {
+func walkChanges(ctx context.Context, db Database, visit func([]store.CounterChange) error) error {
 	var after store.CounterChange
 	for {
 		var page []store.CounterChange
@@ -228,7 +214,7 @@ func walkChanges(ctx context.Context, db watchedDatabase, visit func([]store.Cou
 func (w *watch) finish(ctx context.Context, c comparison, found *DifferenceError) (Report, error) {
 	report := w.compared
 	var err error
-	report.Rechecked, err = w.compareChanged(ctx, c, func(watchedDatabase, []store.CounterChange) error { return found.orNil() })
+	report.Rechecked, err = w.compareChanged(ctx, c, func(Database, []store.CounterChange) error { return found.orNil() })
 	if err != nil {
 		return report, err
 	}
@@ -244,10 +230,7 @@ func (m *Mover) unwatch(ctx context.Context, databases ...int) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
 	for _, n := range databases {
-		db := m.watchedOf(n)
-		if db == nil {
-			continue
-		}
+		db := m.Databases[n]
 		if err := db.UnwatchCounters(ctx); err != nil {
 			m.warn(fmt.Errorf("database %d keeps the move's triggers until `likectl slots clean` runs as the tables' owner: %w", n, err))
 		}

@@ -102,7 +102,7 @@ func (w *worker) leadingItems() map[likes.Item]bool {
 // walkDays visits the daily counts from the first to the last day.
 func (w *worker) walkDays(ctx context.Context, first, last int64, visit func(itemDay, int64)) error {
 	for after := (itemDay{day: first}).row(0); ; {
-		keys, err := w.reader().ScanDays(ctx, after, last, w.pageSize())
+		keys, err := w.Feed.Databases[0].ScanDays(ctx, after, last, w.pageSize())
 		if err != nil || len(keys) == 0 {
 			return err
 		}
@@ -130,7 +130,7 @@ func (w *worker) deleteOldDays(ctx context.Context) error {
 
 // deletePageBefore deletes the next page of the daily counts from before a day.
 func (w *worker) deletePageBefore(ctx context.Context, first int64) error {
-	keys, err := w.reader().ScanDays(ctx, w.deletedUpTo.row(0), first-1, w.pageSize())
+	keys, err := w.Feed.Databases[0].ScanDays(ctx, w.deletedUpTo.row(0), first-1, w.pageSize())
 	if err != nil {
 		return err
 	}

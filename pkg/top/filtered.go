@@ -38,7 +38,7 @@ func (l *Lists) readFiltered(ctx context.Context, q Query, p progress) (List, er
 // members returns a page of the items that pass the query's filters, and the start of the next page, or 0.
 func (l *Lists) members(ctx context.Context, q Query, after likes.ItemID) (ids []likes.ItemID, next likes.ItemID, err error) {
 	if from := (likes.Item{Type: q.Type, ID: after}); q.Owner == 0 {
-		ids, err = l.reader().InTopic(ctx, q.Topic, from, memberPage)
+		ids, err = l.Feed.Databases[0].InTopic(ctx, q.Topic, from, memberPage)
 	} else {
 		ids, err = l.owned(ctx, q.Owner, from)
 	}

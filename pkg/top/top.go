@@ -125,16 +125,12 @@ func New(feed *changes.Feed, stores func(context.Context) (Stores, error)) *List
 
 func (l *Lists) minute() int64 { return l.Now().Unix() / 60 }
 
-func (l *Lists) reader() outbox.ListReader {
-	return l.Feed.Databases[0].(outbox.ListReader) //nolint:forcetypeassert // both SQL stores implement it
-}
-
 // counts reads stored counts for all time or for a long window.
 func (l *Lists) counts(ctx context.Context, keys []store.Key, w Window, today int64) ([]int64, error) {
 	if w == AllTime {
 		return l.Feed.Counts(ctx, keys)
 	}
-	return l.reader().SumDays(ctx, keys, w.firstDay(today), today)
+	return l.Feed.Databases[0].SumDays(ctx, keys, w.firstDay(today), today)
 }
 
 // progress is the worker's saved state.

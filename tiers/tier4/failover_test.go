@@ -22,7 +22,6 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/recount"
-	"likectl/pkg/store/sqlstore"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/fleet"
 	"likectl/tiers"
@@ -306,7 +305,7 @@ func TestRecoveryFromALostErasureEndsWithAGapInTheFeed(t *testing.T) {
 
 	var duringTheReplay int64
 	p := start(t, f.cfg, tiers.Options{Serve: true}, func(s *tiers.Stores) {
-		feed.Databases[0] = sqlstore.Of(s.Databases[0])
+		feed.Databases[0] = s.Databases[0]
 		require.NoError(t, feed.ReportLoss(ctx, 0, time.Now())) // as when the feed notices the failover itself
 		duringTheReplay = feedID()
 	})

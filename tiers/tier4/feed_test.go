@@ -82,7 +82,7 @@ type feeds struct {
 
 func countingStores(t *testing.T) func(*tiers.Stores) {
 	return func(s *tiers.Stores) {
-		var all []clusters.DB
+		var all []clusters.Member
 		for i, db := range s.Databases {
 			d := countedDatabase{db.(*postgres.Store)} //nolint:forcetypeassert // as opened
 			s.Databases[i], all = d, append(all, d)

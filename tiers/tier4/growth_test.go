@@ -24,6 +24,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers"
 	"likectl/tiers/internal/logtier"
@@ -171,7 +172,7 @@ func (w *work) start(t *testing.T, cfg config.Config, instance int) *process {
 			s.Databases[n] = meteredDatabase{db.(*postgres.Store), of(n)} //nolint:forcetypeassert // as opened
 		}
 		var err error
-		s.All, err = clusters.New(s.Slots, tables.Map(s.Databases, func(db tiers.Database) clusters.DB { return db }))
+		s.All, err = clusters.New(s.Slots, tables.Map(s.Databases, func(db sqlstore.Database) clusters.Member { return db }))
 		require.NoError(t, err)
 	})
 	require.Eventually(t, func() bool { keys, bytes := p.FilterSize(); return bytes > keys }, 10*patience, 100*time.Millisecond)

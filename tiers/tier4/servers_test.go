@@ -85,7 +85,7 @@ func (p *process) openStores(tb testing.TB, cfg config.Config) {
 		require.NoError(tb, err)
 		p.opened.Push("store", func(context.Context) error { return closeIt() })
 	}
-	var all []clusters.DB
+	var all []clusters.Member
 	for _, dsn := range cfg.Postgres.DSNs() {
 		db, err := postgres.Open(ctx, postgres.Config{DSN: dsn.Reveal(), MaxConns: 8, Writers: 3, StatementTimeout: patience, Cached: true})
 		closing(db.Close, err)

@@ -36,12 +36,12 @@ func (d intercepted) PlaceSlots(ctx context.Context, p store.Placing) (store.Pla
 
 // losable is the first database of a mover whose lock can end without its knowledge.
 type losable struct {
-	store.SlotMover
+	slots.First
 	lose func()
 }
 
 func (l *losable) LockMove(ctx context.Context) (func(), error) {
-	release, err := l.SlotMover.LockMove(ctx)
+	release, err := l.First.LockMove(ctx)
 	l.lose = sync.OnceFunc(release)
 	return l.lose, err
 }
@@ -86,14 +86,14 @@ func TestSlotsMoveAlthoughTheMoverStallsOrDies(t *testing.T) {
 	want := slots.Want{}
 	want.Slots, err = shard.ParseSet("32-127")
 	require.NoError(t, err)
-	mover := func(first store.SlotMover, before func(store.Placing) error) *slots.Mover {
+	mover := func(first slots.First, before func(store.Placing) error) *slots.Mover {
 		return &slots.Mover{
 			Databases: []slots.Database{intercepted{dbs[0], before}, intercepted{dbs[1], before}}, First: first,
 			Log: p.stores.Log, Topic: cfg.Kafka.Topic, Stripes: cfg.Kafka.Stripes, Settle: time.Millisecond,
 		}
 	}
 	healthy := mover(dbs[0], func(store.Placing) error { return nil })
-	move := func(first store.SlotMover, failure error, before func(store.Placing) error) {
+	move := func(first slots.First, failure error, before func(store.Placing) error) {
 		want.Target = 1 - want.Target
 		_, err := mover(first, before).Move(ctx, want)
 		require.ErrorIs(t, err, failure)
@@ -123,7 +123,7 @@ func TestSlotsMoveAlthoughTheMoverStallsOrDies(t *testing.T) {
 		return errors.Join(retry.Sleep(ctx, 1500*time.Millisecond), errKilled)
 	})
 	// Its switch arrives after the source has been thawed.
-	lock := &losable{SlotMover: dbs[0]}
+	lock := &losable{First: dbs[0]}
 	move(lock, likes.ErrFenced, func(next store.Placing) error {
 		if next.LeastEpoch == 0 {
 			return nil

@@ -10,6 +10,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 )
 
@@ -89,7 +90,7 @@ func (c catalogTables) Follow(ctx context.Context, follower string, followed []*
 }
 
 func (c catalogTables) Unfollow(ctx context.Context, follower string) error {
-	return errors.Join(tables.Map(c.region.Databases, func(db Database) error { return db.Tables().Unfollow(ctx, follower) })...)
+	return errors.Join(tables.Map(c.region.Databases, func(db sqlstore.Database) error { return db.Tables().Unfollow(ctx, follower) })...)
 }
 
 // eachFeed calls f concurrently for the first database, and for the others if they can ever have had items.

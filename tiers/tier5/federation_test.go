@@ -23,6 +23,7 @@ import (
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
+	"likectl/pkg/store/sqlstore"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/fleet"
 	"likectl/tiers"
@@ -215,7 +216,7 @@ func (r *region) instance(tb testing.TB) *instance {
 	edges, err := cassandra.Open(ctx, c)
 	n.keep(tb, edges.Close, err)
 	n.stores = tiers.Stores{
-		Engine: tiers.Postgres, All: db, Databases: []tiers.Database{db}, Cache: cache, Log: log, Ends: log.Bounds, Registers: edges, RegistersFound: true,
+		Engine: tiers.Postgres, All: db, Databases: []sqlstore.Database{db}, Cache: cache, Log: log, Ends: log.Bounds, Registers: edges, RegistersFound: true,
 	}
 	n.serve(tb, cfg)
 	return n

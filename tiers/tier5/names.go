@@ -7,7 +7,6 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/sqlstore"
 )
 
 // NamesCopy is a region's copy of the dictionary that maps text ids to numeric keys. Only the home region assigns keys,
@@ -66,7 +65,7 @@ func (n NamesCopy) find(
 		atHome = n.regions.atHome
 	}
 	err = atHome(ctx, func(ctx context.Context, s *Stores) (err error) {
-		home, err = ask(ctx, sqlstore.JoinedOf(s.All), missing)
+		home, err = ask(ctx, s.All, missing)
 		return err
 	})
 	if err != nil {

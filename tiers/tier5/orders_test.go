@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/fleet"
@@ -73,7 +74,7 @@ func newWorld(t *testing.T, skew time.Duration) *world {
 		cache, err := redis.Open(ctx, c)
 		n.keep(t, cache.Close, err)
 		n.stores = tiers.Stores{
-			Engine: tiers.SQLite, All: skewed{db, time.Duration(i) * skew}, Databases: []tiers.Database{db}, Cache: cache,
+			Engine: tiers.SQLite, All: skewed{db, time.Duration(i) * skew}, Databases: []sqlstore.Database{db}, Cache: cache,
 			Registers: db.EdgeRegisters(), RegistersFound: true, Log: log, Ends: log.Bounds, Dead: memoryLog{storetest.NewMemoryLog(w.cfg.Kafka.Partitions)},
 		}
 		n.serve(t, w.cfg.In(r))

@@ -13,16 +13,9 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 )
-
-// Database is one of a region's SQL databases.
-type Database interface {
-	store.CountLedger
-	store.People
-	Tables() tables.Store
-}
 
 // Stores are a region's stores.
 type Stores struct {
@@ -30,12 +23,12 @@ type Stores struct {
 	Topic     string
 	Layout    shard.Layout
 	Retention time.Duration // of the log; 0 if unknown
-	Databases []Database
+	Databases []sqlstore.Database
 	// Slots is the slot map at the time when the Stores were made. Follow, if not nil, tracks the current map.
 	Slots  shard.Map
 	Follow *slots.Follower
 	// All presents the Databases as a single store.
-	All clusters.DB
+	All sqlstore.Joined
 
 	// Registers is the edge store. Registers and Log are nil when a server opens another region's stores. Flush copies
 	// committed edges to the edge store, and returns the log offsets up to which that store is complete.
@@ -89,18 +82,18 @@ func (s *Stores) Counts(ctx context.Context, keys []store.Key) ([]store.Counted,
 const memberNote = "region"
 
 // Member returns the region name stored in db, or "" if there is none. db must be the first database of its region.
-func Member(ctx context.Context, db Database) (string, error) {
+func Member(ctx context.Context, db sqlstore.Database) (string, error) {
 	return db.Tables().Note(ctx, memberNote)
 }
 
 // SetMember stores the region's name in db, which must be the first database of that region.
-func SetMember(ctx context.Context, db Database, region string) error {
+func SetMember(ctx context.Context, db sqlstore.Database, region string) error {
 	return db.Tables().SetNote(ctx, memberNote, region)
 }
 
 // CheckMember returns an error if db belongs to another region, or if the region has not joined yet. The home region
 // does not need to join, so CheckMember stores its name on first use.
-func CheckMember(ctx context.Context, db Database, region, home string) error {
+func CheckMember(ctx context.Context, db sqlstore.Database, region, home string) error {
 	switch is, err := Member(ctx, db); {
 	case err != nil || is == region:
 		return err

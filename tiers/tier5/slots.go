@@ -7,6 +7,7 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 )
 
 // owners returns the current slot map.
@@ -31,8 +32,8 @@ func (s *Stores) checkOwners(ctx context.Context, used *shard.Map, database int,
 // HoldSlots keeps the region's slots, items and text ids in their databases until release is called. It fails if a move
 // is unfinished, or if s.Slots is outdated.
 func (s *Stores) HoldSlots(ctx context.Context) (release func(), err error) {
-	first, ok := s.Databases[0].(store.SlotMover)
-	if !ok || len(s.Databases) == 1 {
+	first := sqlstore.AsShared(s.Databases[0])
+	if first == nil || len(s.Databases) == 1 {
 		return func() {}, nil
 	}
 	if release, err = first.LockMove(ctx); err != nil {

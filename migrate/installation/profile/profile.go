@@ -37,7 +37,7 @@ func (d *Databases) Region() *tier5.Stores { return d.Stores.Region(d.Config) }
 
 // Tables returns row-level access to each database.
 func (d *Databases) Tables() []tables.Store {
-	return tables.Map(d.Region().Databases, tier5.Database.Tables)
+	return tables.Map(d.Region().Databases, sqlstore.Database.Tables)
 }
 
 // Profile holds the settings that a store's servers use. Servers save it in the store when they start. A command uses
@@ -131,7 +131,7 @@ func (d *Databases) syncViews(ctx context.Context, text ids.Text, spellings map[
 	if err := stored.RecordSpellings(ctx, d.Tables()[0], spellings); err != nil {
 		return err
 	}
-	return sqlstore.Of(d.Stores.Databases[0]).SyncViews(ctx, text)
+	return d.Stores.Databases[0].SyncViews(ctx, text)
 }
 
 // Profile returns the store's profile. For a store of an earlier release, which has none, it

@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 	"likectl/tiers"
@@ -58,11 +59,11 @@ func (o *Opener) Postgres(ctx context.Context, use PostgresUse) (s tiers.Stores,
 }
 
 // combine presents the databases as one store.
-func combine(ctx context.Context, s *tiers.Stores, all []*postgres.Store) (_ tiers.Store, err error) {
+func combine(ctx context.Context, s *tiers.Stores, all []*postgres.Store) (_ sqlstore.Joined, err error) {
 	if len(all) == 1 {
 		return all[0], checkLayout(ctx, tables.Layout{}, all)
 	}
-	parts := tables.Map(all, func(db *postgres.Store) clusters.DB { return db })
+	parts := tables.Map(all, func(db *postgres.Store) clusters.Member { return db })
 	var several *clusters.Store
 	if s.Follow != nil {
 		several, err = clusters.Following(s.Follow, parts)

@@ -8,7 +8,6 @@ import (
 	"likectl/pkg/identity"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
-	"likectl/pkg/store/sqlstore"
 )
 
 // SweepRedis deletes the tier's cached counts and edges.
@@ -35,7 +34,7 @@ func (d *Copies) EvictTallies(ctx context.Context, keys []store.Key) error {
 	if err != nil {
 		return err
 	}
-	return sqlstore.Of(d.Stores.Databases[0]).MarkDirty(ctx, tallies)
+	return d.Stores.Databases[0].MarkDirty(ctx, tallies)
 }
 
 // inOwnRedis calls do with the Redis of the tier's servers and the prefix of their keys, unless another store uses those.

@@ -22,7 +22,7 @@ import (
 func (d *Copies) InDatabases(s *tier5.Stores) *copies.Region {
 	r := new(copies.Region)
 	feed := d.NewFeed()
-	r.Databases = tables.Map(s.Databases, func(db tier5.Database) copies.Database { return sqlstore.Of(db) })
+	r.Databases = tables.Map(s.Databases, func(db sqlstore.Database) copies.Database { return db })
 	feed.Databases = tables.Map(r.Databases, func(db copies.Database) changes.Database { return db })
 	stored, _ := d.feeds.LoadOrStore(s.Region, feed)
 	r.Feed, _ = stored.(*changes.Feed)

@@ -91,13 +91,13 @@ func (w *Walker) begin(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	var all []clusters.DB
+	var all []clusters.Member
 	for _, p := range w.From.pairs {
 		now, err := p.catchUp(ctx)
 		if err != nil {
 			return err
 		}
-		all = append(all, replicaEdges{DB: p.primary, pair: p, since: now})
+		all = append(all, replicaEdges{Member: p.primary, pair: p, since: now})
 	}
 	joined, err := clusters.New(w.slots, all)
 	if err != nil {
@@ -109,7 +109,7 @@ func (w *Walker) begin(ctx context.Context) (err error) {
 
 // replicaEdges is a database whose edges are scanned on its replica.
 type replicaEdges struct {
-	clusters.DB
+	clusters.Member
 	pair  pair
 	since postgres.Moment
 }

@@ -19,7 +19,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 		return s.dbs[0].Audit(ctx, after, limit)
 	}
 	parts := make([]store.Audit, len(s.dbs))
-	err := s.forEachDB(func(c int, db DB) (err error) {
+	err := s.forEachDB(func(c int, db Member) (err error) {
 		parts[c], err = db.Audit(ctx, after, s.limitPerDB(limit))
 		return err
 	})
@@ -89,7 +89,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 
 // Estimate implements [store.Auditor] by summing over the databases.
 func (s *Store) Estimate(ctx context.Context) (int64, error) {
-	return s.sum(func(db DB) (int64, error) { return db.Estimate(ctx) })
+	return s.sum(func(db Member) (int64, error) { return db.Estimate(ctx) })
 }
 
 // Sample implements [store.Sampler], drawing evenly from the databases. It

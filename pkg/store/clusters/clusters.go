@@ -4,13 +4,18 @@ import (
 	"fmt"
 	"sync"
 
+	"likectl/pkg/ids"
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
 )
 
-// DB is the interface that each database must implement.
+// DB has the reads and writes that a [Store] offers as if it were one database.
 type DB interface {
 	store.Edges
 	store.Tallies
@@ -28,11 +33,23 @@ type DB interface {
 	store.WriteProber
 }
 
+// Member is one of the databases of a [Store].
+type Member interface {
+	DB
+	store.Transfer
+	bulk.Writer
+	ids.Store
+	journal.Store
+	visibility.RowSource
+	visibility.Relations
+	Tables() tables.Store
+}
+
 // Store presents several databases as one.
 type Store struct {
 	slots  *shard.Map // the slot map, fixed for the duration of a call
 	follow *slots.Follower
-	dbs    []DB
+	dbs    []Member
 	*router
 }
 
@@ -45,10 +62,10 @@ var _ DB = (*Store)(nil)
 // Erased users are recognized by a keyed hash of their id, so New also returns ErrInvalid if the databases have different
 // hash keys. It cannot check a database that has not connected yet. The caller must do that later, as pkg/store/postgres
 // does.
-func New(m shard.Map, dbs []DB) (*Store, error) { return Following(slots.Static(m), dbs) }
+func New(m shard.Map, dbs []Member) (*Store, error) { return Following(slots.Static(m), dbs) }
 
 // Following is like New, but follows the slot map as slots move between the databases.
-func Following(f *slots.Follower, dbs []DB) (*Store, error) {
+func Following(f *slots.Follower, dbs []Member) (*Store, error) {
 	if n := len(dbs); n < 1 || n > shard.MaxClusters {
 		return nil, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", n, shard.MaxClusters)
 	}
@@ -156,7 +173,7 @@ func runConcurrently(n int, f func(i int) error) []error {
 
 // forEachDB calls f on every database concurrently, and returns the error of the
 // lowest-numbered one that failed.
-func (s *Store) forEachDB(f func(c int, db DB) error) error {
+func (s *Store) forEachDB(f func(c int, db Member) error) error {
 	for c, err := range runConcurrently(len(s.dbs), func(c int) error { return f(c, s.dbs[c]) }) {
 		if err != nil {
 			return s.wrapDBError(c, err)

@@ -67,7 +67,7 @@ func thirds() shard.Map {
 func TestNewRefusesWhatWouldLoseLikes(t *testing.T) {
 	t.Parallel()
 	dbs := files(t, 2, sqlite.Open)
-	_, err := clusters.New(thirds(), []clusters.DB{dbs[0], dbs[1]})
+	_, err := clusters.New(thirds(), []clusters.Member{member(dbs[0]), member(dbs[1])})
 	require.ErrorIs(t, err, likes.ErrInvalid)
 	require.ErrorContains(t, err, "slots are given to 3 databases and there are 2")
 	_, err = clusters.New(shard.Map{}, nil)
@@ -76,7 +76,7 @@ func TestNewRefusesWhatWouldLoseLikes(t *testing.T) {
 	other, err := sqlite.Open(t.Context(), t.TempDir()+"/other.db") // with a key of its own
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, other.Close()) })
-	_, err = clusters.New(spread(2), []clusters.DB{dbs[0], file{other, nil}})
+	_, err = clusters.New(spread(2), []clusters.Member{member(dbs[0]), file{other, nil}})
 	require.ErrorIs(t, err, likes.ErrInvalid)
 	require.ErrorContains(t, err, "database 1")
 }
@@ -218,7 +218,7 @@ func TestWhatIsElsewhereIsNotSeen(t *testing.T) {
 	slots := mapOf(2, map[int][]likes.ItemID{0: {1, 21, 22, 23, 24, 25, 26, 27, 28}, 1: {11, 12}})
 	s := newRaw(t, slots, dbs)
 	for id := likes.ItemID(21); id <= 28; id++ {
-		commit(t, dbs[1], write(1, id, true, 1), write(2, id, true, 1)) // left behind
+		commit(t, member(dbs[1]), write(1, id, true, 1), write(2, id, true, 1)) // left behind
 	}
 	commit(t, s, write(1, 1, true, 5), write(1, 11, true, 5), write(1, 12, true, 5))
 	require.NoError(t, dbs[1].Exec(ctx, "update counters set count = 99 where item_id > 20"))
@@ -396,17 +396,19 @@ func TestErasuresInterruptedBetweenDatabases(t *testing.T) {
 }
 
 // hesitant handles one row per step, like a database whose rows are being changed concurrently.
-type hesitant struct{ storetest.Store }
+type hesitant struct{ file }
 
 func (h hesitant) StepErase(ctx context.Context, user likes.UserID, _ int) (store.Erasure, error) {
-	return h.Store.StepErase(ctx, user, 1)
+	return h.file.StepErase(ctx, user, 1)
 }
 
 // TestDatabase0FinishesLast: an erasure that is finished in database 0 is finished everywhere.
 func TestDatabase0FinishesLast(t *testing.T) {
 	t.Parallel()
 	dbs := files(t, 3, sqlite.Open)
-	dbs[1], dbs[2] = hesitant{dbs[1]}, hesitant{dbs[2]}
+	for n := 1; n < len(dbs); n++ {
+		dbs[n] = hesitant{dbs[n].(file)} //nolint:forcetypeassert // as files made it
+	}
 	s := newRaw(t, thirds(), dbs)
 	fill(t, s)
 	require.NoError(t, s.BeginErase(t.Context(), []likes.UserID{1}, 0))

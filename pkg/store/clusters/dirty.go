@@ -14,7 +14,7 @@ func tagged(cluster int, id int64) int64 { return int64(cluster)<<clusterShift |
 // no database is starved. It cannot sort all rows by age, because the databases' clocks are not comparable.
 func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]store.Dirty, error) {
 	each, most := make([][]store.Dirty, len(s.dbs)), 0
-	err := s.forEachDB(func(c int, db DB) (err error) {
+	err := s.forEachDB(func(c int, db Member) (err error) {
 		each[c], err = db.Dirty(ctx, age, limit)
 		return err
 	})
@@ -43,7 +43,7 @@ func (s *Store) Clean(ctx context.Context, ids []int64) error {
 			by[c] = append(by[c], id&store.MaxDirtyID)
 		}
 	}
-	return s.forEachDB(func(c int, db DB) error {
+	return s.forEachDB(func(c int, db Member) error {
 		if len(by[c]) == 0 {
 			return nil
 		}
@@ -54,7 +54,7 @@ func (s *Store) Clean(ctx context.Context, ids []int64) error {
 // DirtyRows implements [store.DirtyLog] by summing over the databases.
 func (s *Store) DirtyRows(ctx context.Context, limit int) (rows int, oldest time.Duration, err error) {
 	n, age := make([]int, len(s.dbs)), make([]time.Duration, len(s.dbs))
-	err = s.forEachDB(func(c int, db DB) (err error) {
+	err = s.forEachDB(func(c int, db Member) (err error) {
 		n[c], age[c], err = db.DirtyRows(ctx, limit)
 		return err
 	})

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
@@ -24,17 +23,6 @@ type catalogPart interface {
 	RestrictedPart(ctx context.Context, users []likes.UserID, limit int) (*visibility.Restricted, error)
 }
 
-// Member has the methods of both SQL stores that a [Store] needs for the catalog. [DB] cannot gain them without breaking
-// other programs. Package sqlstore has the compiler check that the stores implement it.
-type Member interface {
-	bulk.Writer
-	ids.Store
-	journal.Store
-	visibility.RowSource
-	visibility.Relations
-	Tables() tables.Store
-}
-
 // PutItem implements [store.Catalog] in the item's database.
 func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility.Item, changed bool, err error) {
 	err = s.byHome(ctx, 1, func(int) likes.Item { return c.Item }, false, func(ctx context.Context, p part) (err error) {
@@ -47,7 +35,7 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 // WriteCatalog implements [bulk.Writer] with one transaction per database. Partial success is ErrUncertain.
 func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
 	if b.Table != bulk.Items {
-		return s.members[0].WriteCatalog(ctx, b)
+		return s.dbs[0].WriteCatalog(ctx, b)
 	}
 	if _, err := b.Fold(); err != nil {
 		return bulk.Result{}, err
@@ -76,7 +64,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 // writeItems stores items in their database, and their topics in the first. If these differ, it cannot tell whether the
 // same items changed in both, and reports the larger number.
 func (s *Store) writeItems(ctx context.Context, cluster int, items bulk.Batch) (bulk.Result, error) {
-	db := s.members[cluster]
+	db := s.dbs[cluster]
 	rows := items.Rows
 	if cluster == 0 || !items.HasTopics() {
 		return db.WriteCatalog(ctx, items)
@@ -86,7 +74,7 @@ func (s *Store) writeItems(ctx context.Context, cluster int, items bulk.Batch) (
 	if err != nil {
 		return result, err
 	}
-	topics, err := s.members[0].WriteCatalog(ctx, bulk.Batch{Table: bulk.Topics, Rows: rows})
+	topics, err := s.dbs[0].WriteCatalog(ctx, bulk.Batch{Table: bulk.Topics, Rows: rows})
 	if result.Changed = max(result.Changed, topics.Changed); err != nil {
 		return result, likes.Errorf(likes.ErrUncertain, "the items are stored, but perhaps not their topics; repeating is safe: %s", err.Error())
 	}
@@ -101,7 +89,7 @@ func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items [
 		if p.cluster == 0 {
 			own.BlocksOf, own.FollowsOf = q.BlocksOf, q.FollowsOf
 		}
-		some, found, err := s.members[p.cluster].CatalogRows(ctx, own)
+		some, found, err := s.dbs[p.cluster].CatalogRows(ctx, own)
 		if err != nil {
 			return err
 		}
@@ -156,7 +144,7 @@ func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.It
 func (s *Store) Relations(ctx context.Context, items []likes.Item, limit int) (all []visibility.Relation, err error) {
 	facts := make([]visibility.Facts, len(items))
 	err = s.joined(ctx, items, facts, func(ctx context.Context) (err error) {
-		all, err = s.members[0].Relations(ctx, items, limit)
+		all, err = s.dbs[0].Relations(ctx, items, limit)
 		return err
 	}, func(first catalogPart) (err error) {
 		all, err = first.RelationsOf(ctx, items, facts, limit)
@@ -232,7 +220,7 @@ func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry,
 func (s *Store) names(ctx context.Context, keys []int64, ask func(context.Context, ids.Store, part) ([]ids.Entry, error)) ([]ids.Entry, error) {
 	each := make([][]ids.Entry, len(s.dbs))
 	err := s.byHome(ctx, len(keys), func(i int) likes.Item { return tables.NameItem(keys[i]) }, false, func(ctx context.Context, p part) error {
-		found, err := ask(ctx, s.members[p.cluster], p)
+		found, err := ask(ctx, s.dbs[p.cluster], p)
 		if err == nil {
 			each[p.cluster] = append(each[p.cluster], found...)
 		}
@@ -247,7 +235,7 @@ func (s *Store) SpreadRows() tables.Reader { return spreadRows{s} }
 type spreadRows struct{ *Store }
 
 func (s spreadRows) tables(c int) tables.Store {
-	return s.members[c].Tables()
+	return s.dbs[c].Tables()
 }
 
 func (s spreadRows) Scan(ctx context.Context, t *tables.Table, after *tables.Row, limit int) ([]tables.Row, error) {

@@ -32,16 +32,14 @@ type router struct {
 	guards  atomic.Pointer[[]ladder.Guard]
 	flight  singleflight.Group
 
-	// members and parts have an entry for each database, which is nil if the database lacks the methods.
-	members []Member
-	parts   []catalogPart
+	// parts has an entry for each database, which is nil if the database lacks the methods.
+	parts []catalogPart
 }
 
-func newRouter(dbs []DB) *router {
-	r := &router{catalog: slots.CatalogOf(dbs), members: make([]Member, len(dbs)), parts: make([]catalogPart, len(dbs))}
+func newRouter(dbs []Member) *router {
+	r := &router{catalog: slots.CatalogOf(dbs), parts: make([]catalogPart, len(dbs))}
 	r.layout.Store(new(tables.Layout))
 	for c, db := range dbs {
-		r.members[c], _ = db.(Member)
 		if r.parts[c], _ = db.(catalogPart); c > 0 && r.parts[c] != nil {
 			r.parts[c].RequireLayout()
 		}
@@ -252,7 +250,7 @@ func scanHomes[R any](ctx context.Context, s *Store, limit int, home func(*table
 // database stores part of the catalog.
 func (s *Store) FollowJournals() []journal.Reader {
 	all := make([]journal.Reader, len(s.dbs))
-	for c, db := range s.members {
+	for c, db := range s.dbs {
 		read, seen := db.FollowJournal(), s.layout.Load()
 		all[c] = func(ctx context.Context) (changed []journal.Bucket, err error) {
 			l := s.layout.Load()

@@ -83,7 +83,7 @@ func (t steppedTables) WriteAt(ctx context.Context, version int64, batches ...ta
 }
 
 // lockless lets a second mover overtake the first, as after a lost connection.
-type lockless struct{ store.SlotMover }
+type lockless struct{ slots.First }
 
 func (lockless) LockMove(context.Context) (func(), error) { return func() {}, nil }
 

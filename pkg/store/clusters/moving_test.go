@@ -10,14 +10,13 @@ import (
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 )
 
 func TestWritesThatBypassTheLogAreRefusedWhileTheirSlotMoves(t *testing.T) {
 	ctx, item, m := t.Context(), likes.Item{Type: 1, ID: 1}, store.SlotMap{Home: spread(2)}
 	m.States[shard.Slot(item)] = store.SlotMoving
-	s, err := clusters.Following(slots.New(nil, m), tables.Map(servers(t, 2, false), func(db storetest.Store) clusters.DB { return db }))
+	s, err := clusters.Following(slots.New(nil, m), tables.Map(servers(t, 2, false), member))
 	require.NoError(t, err)
 
 	like := store.Write{Edge: likes.Edge{Counter: likes.Likes, Item: item, User: 1}, Liked: true}

@@ -26,7 +26,7 @@ func (s *Store) BeginErase(ctx context.Context, users []likes.UserID, into likes
 			return err
 		}
 	}
-	return s.record(func(db DB) error { return db.BeginErase(ctx, users, into) })
+	return s.record(func(db Member) error { return db.BeginErase(ctx, users, into) })
 }
 
 // AnnounceMerge implements [store.Merges].
@@ -34,7 +34,7 @@ func (s *Store) AnnounceMerge(ctx context.Context, user, into likes.UserID) erro
 	if err := s.mayMerge(ctx, user); err != nil {
 		return err
 	}
-	return s.record(func(db DB) error { return db.AnnounceMerge(ctx, user, into) })
+	return s.record(func(db Member) error { return db.AnnounceMerge(ctx, user, into) })
 }
 
 // mayMerge rejects a new merge of users while slots are being moved. A merge that is already recorded may continue, and
@@ -51,7 +51,7 @@ func (s *Store) mayMerge(ctx context.Context, user likes.UserID) error {
 }
 
 // record calls begin on database 0, and then on the other databases concurrently.
-func (s *Store) record(begin func(DB) error) error {
+func (s *Store) record(begin func(Member) error) error {
 	if err := begin(s.dbs[0]); err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (r record) finished() bool { return r.there && !r.Finished.IsZero() }
 
 func (s *Store) records(ctx context.Context, user likes.UserID) ([]record, error) {
 	all := make([]record, len(s.dbs))
-	err := s.forEachDB(func(c int, db DB) (err error) {
+	err := s.forEachDB(func(c int, db Member) (err error) {
 		all[c].Erasure, all[c].there, err = db.Erasure(ctx, user)
 		return err
 	})
@@ -225,7 +225,7 @@ func (s *Store) Unfinished(ctx context.Context, limit int) ([]likes.UserID, erro
 // left behind by slot moves.
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
 	each := make([]store.Remains, len(s.dbs))
-	err := s.forEachDB(func(c int, db DB) (err error) {
+	err := s.forEachDB(func(c int, db Member) (err error) {
 		each[c], err = db.Remains(ctx, user)
 		return err
 	})

@@ -2,7 +2,6 @@ package clusters_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -37,7 +36,7 @@ func (onePartition) Partitions() int { return 1 }
 
 func TestAnErasureWaitsForASlotSwitch(t *testing.T) {
 	ctx, pg := t.Context(), newSpreading(t).pg
-	s, err := clusters.Following(slots.New([]store.SlotMaps{pg[0], pg[1], pg[2]}, store.SlotMap{Home: spread(3)}), []clusters.DB{pg[0], pg[1], pg[2]})
+	s, err := clusters.Following(slots.New([]store.SlotMaps{pg[0], pg[1], pg[2]}, store.SlotMap{Home: spread(3)}), []clusters.Member{pg[0], pg[1], pg[2]})
 	require.NoError(t, err)
 	first := &lastCheck{Database: pg[0], run: func() {
 		require.NoError(t, s.BeginErase(ctx, []likes.UserID{1}, 0))
@@ -45,11 +44,8 @@ func TestAnErasureWaitsForASlotSwitch(t *testing.T) {
 		require.ErrorIs(t, err, likes.ErrUnavailable)
 	}}
 	m := slots.Mover{Databases: []slots.Database{first, pg[1], pg[2]}, First: pg[0], Log: onePartition{}, Topic: "likes", Settle: time.Millisecond}
-	var warnings error
-	m.Warn = func(err error) { warnings = errors.Join(warnings, err) }
 	_, err = m.Move(ctx, slots.Want{Slots: shard.Set{true}, Target: 1})
 	require.ErrorIs(t, err, context.Canceled)
-	require.ErrorContains(t, warnings, "does not implement outbox.Store")
 
 	e, err := s.StepErase(ctx, 1, 10)
 	require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 // Counts implements [store.Edges] with one query in each database that owns any of the items.
 func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
 	s = s.pinned()
-	return byItem(s, items, out, func(db DB, items []likes.Item, out []store.CountRow) error {
+	return byItem(s, items, out, func(db Member, items []likes.Item, out []store.CountRow) error {
 		return db.Counts(ctx, c, items, out)
 	})
 }
@@ -19,13 +19,13 @@ func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item,
 // Registers implements [store.Edges] with one query in each database that owns any of the items.
 func (s *Store) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
 	s = s.pinned()
-	return byItem(s, items, out, func(db DB, items []likes.Item, out []likes.Register) error {
+	return byItem(s, items, out, func(db Member, items []likes.Item, out []likes.Register) error {
 		return db.Registers(ctx, c, user, items, out)
 	})
 }
 
 // byItem queries each item's database and returns the results in order.
-func byItem[T any](s *Store, items []likes.Item, out []T, ask func(DB, []likes.Item, []T) error) error {
+func byItem[T any](s *Store, items []likes.Item, out []T, ask func(Member, []likes.Item, []T) error) error {
 	parts := s.divide(len(items), func(i int) likes.Item { return items[i] })
 	return s.readError(parts, runConcurrently(len(parts), func(i int) error {
 		p := parts[i]

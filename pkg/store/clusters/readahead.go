@@ -64,7 +64,7 @@ func (j *joinedScan) Close() {
 
 // scannedDB is a database that serves its pages from a scan.
 type scannedDB struct {
-	DB
+	Member
 	scan readahead.Scan
 }
 

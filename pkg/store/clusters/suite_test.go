@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/storetest"
+	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
 )
 
@@ -37,11 +38,7 @@ type raw struct {
 
 func newRaw(tb testing.TB, slots shard.Map, dbs []storetest.Store) raw {
 	tb.Helper()
-	ports := make([]clusters.DB, len(dbs))
-	for i := range dbs {
-		ports[i] = dbs[i]
-	}
-	s, err := clusters.New(slots, ports)
+	s, err := clusters.New(slots, tables.Map(dbs, member))
 	require.NoError(tb, err)
 	return raw{s, dbs}
 }
@@ -219,3 +216,5 @@ func TestPeople(t *testing.T) {
 		})
 	})
 }
+
+func member(db storetest.Store) clusters.Member { return db.(clusters.Member) } //nolint:forcetypeassert // both SQL stores are

@@ -2,8 +2,6 @@ package clusters
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -11,23 +9,11 @@ import (
 
 var _ store.Transfer = (*Store)(nil)
 
-// transferOf returns a database as a [store.Transfer], which [DB] does not require.
-func transferOf(db DB) (store.Transfer, error) {
-	t, ok := db.(store.Transfer)
-	if !ok {
-		return nil, fmt.Errorf("%v: %w", db, errors.ErrUnsupported)
-	}
-	return t, nil
-}
-
 // Contents implements [store.Transfer] over all databases.
 func (s *Store) Contents(ctx context.Context) (all store.Contents, err error) {
 	each := make([]store.Contents, len(s.dbs))
-	err = s.forEachDB(func(c int, db DB) error {
-		t, err := transferOf(db)
-		if err == nil {
-			each[c], err = t.Contents(ctx)
-		}
+	err = s.forEachDB(func(c int, db Member) (err error) {
+		each[c], err = db.Contents(ctx)
 		return err
 	})
 	for _, c := range each {
@@ -48,11 +34,7 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 		return nil, err
 	}
 	errs := runConcurrently(len(parts), func(i int) error {
-		t, err := transferOf(s.dbs[parts[i].cluster])
-		if err != nil {
-			return err
-		}
-		some, err := t.SetStartingTotals(ctx, pick(parts[i], totals))
+		some, err := s.dbs[parts[i].cluster].SetStartingTotals(ctx, pick(parts[i], totals))
 		if err == nil {
 			put(parts[i], some, changed)
 		}

@@ -24,7 +24,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (sto
 	}
 	scans := make([]edgeScan, len(s.dbs))
 	share := s.limitPerDB(limit)
-	err := s.forEachDB(func(c int, _ DB) error { return s.extend(ctx, &scans[c], c, after, share) })
+	err := s.forEachDB(func(c int, _ Member) error { return s.extend(ctx, &scans[c], c, after, share) })
 	if err != nil {
 		return store.EdgePage{}, err
 	}
@@ -98,13 +98,13 @@ func join(scans []edgeScan) (page store.EdgePage) {
 
 // EstimateEdges implements [store.Walker] by summing over the databases.
 func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (int64, error) {
-	return s.sum(func(db DB) (int64, error) { return db.EstimateEdges(ctx, c) })
+	return s.sum(func(db Member) (int64, error) { return db.EstimateEdges(ctx, c) })
 }
 
 // sum adds up one value from each database.
-func (s *Store) sum(ask func(DB) (int64, error)) (sum int64, err error) {
+func (s *Store) sum(ask func(Member) (int64, error)) (sum int64, err error) {
 	each := make([]int64, len(s.dbs))
-	err = s.forEachDB(func(c int, db DB) (err error) {
+	err = s.forEachDB(func(c int, db Member) (err error) {
 		each[c], err = ask(db)
 		return err
 	})
@@ -153,7 +153,7 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	for cluster := range sources {
 		sources[cluster].read = after
 	}
-	if err := s.forEachDB(func(cluster int, _ DB) error { return fill(cluster) }); err != nil {
+	if err := s.forEachDB(func(cluster int, _ Member) error { return fill(cluster) }); err != nil {
 		return nil, err
 	}
 

@@ -97,7 +97,7 @@ func setDirtyID(dirty *int64, parts []part, ids []int64) {
 func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (forgotten int, err error) {
 	n := len(s.dbs)
 	asked, got := make([]int, n), make([]int, n)
-	err = s.forEachDB(func(c int, db DB) (err error) {
+	err = s.forEachDB(func(c int, db Member) (err error) {
 		asked[c] = limit / n
 		if c < limit%n {
 			asked[c]++
@@ -125,5 +125,5 @@ func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (forgot
 
 // ProbeWrite implements [store.WriteProber]. Every database must accept writes.
 func (s *Store) ProbeWrite(ctx context.Context) error {
-	return s.forEachDB(func(_ int, db DB) error { return db.ProbeWrite(ctx) })
+	return s.forEachDB(func(_ int, db Member) error { return db.ProbeWrite(ctx) })
 }

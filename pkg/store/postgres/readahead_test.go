@@ -195,7 +195,7 @@ func TestReadingAheadInSeveralDatabasesFollowsTheSlots(t *testing.T) {
 	}
 	allInFirst := fixedSlots{stored: store.SlotMap{Version: 2}}
 	follower := slots.New([]store.SlotMaps{allInFirst, allInFirst}, store.SlotMap{Version: 1, Home: halves})
-	joined, err := clusters.Following(follower, []clusters.DB{first.Store, second.Store})
+	joined, err := clusters.Following(follower, []clusters.Member{first.Store, second.Store})
 	require.NoError(t, err)
 
 	scan := beginScan(t, joined, 0)

@@ -144,8 +144,6 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 	return err
 }
 
-var _ tables.Fenced = tableStore{}
-
 // WriteIf is like Write, but writes only if the named row in likectl_notes has the given text. An empty text skips the check.
 func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (written bool, err error) {
 	err = ts.s.write(ctx, "write copied rows", func(ctx context.Context, w *conn) error {

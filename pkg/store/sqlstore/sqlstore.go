@@ -1,20 +1,21 @@
-// Package sqlstore declares everything that both SQL stores, Postgres and SQLite, can do.
-//
-// The interfaces through which tiers pass their databases are narrower, and cannot gain methods without breaking other
-// programs. [Of] and [JoinedOf] widen them. The interfaces here are not meant to be implemented outside likectl.
+// Package sqlstore declares what the two SQL stores, Postgres and SQLite, can do.
 package sqlstore
 
 import (
 	"context"
+	"time"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
+	"likectl/pkg/preload"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/registry"
 	"likectl/pkg/visibility"
 )
@@ -31,12 +32,12 @@ type Joined interface {
 
 // Database is one Postgres or SQLite database.
 type Database interface {
-	Joined
 	clusters.Member
 	store.Ledger
 	store.EventLedger
 	store.CountLedger
-	store.Sampler
+	store.SetSource
+	store.MixedReader
 	listing.ByTime
 	outbox.Store
 	outbox.ListReader
@@ -48,6 +49,7 @@ type Database interface {
 	DeleteItemMerge(ctx context.Context, from likes.Item) error
 	WalkUser(ctx context.Context, user likes.UserID, visit func([]likes.Edge) error) error
 	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	OutdateEdges(ctx context.Context) error
 	EraseInJournal(ctx context.Context, user likes.UserID) error
 	UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
 	SyncViews(ctx context.Context, text ids.Text) error
@@ -59,14 +61,23 @@ type Shared interface {
 	Database
 	registry.Registry
 	slots.Database
-	store.SlotMaps
+	store.SlotMover
+	store.TopicTurns
+	preload.Source
+
+	JournalPolls() *journal.History
+	Standing(ctx context.Context) (postgres.Standing, error)
+	OldestSnapshot(ctx context.Context) (time.Duration, error)
+	OutdateCache(ctx context.Context) error
+	Spread(ctx context.Context, topic string) (bool, error)
+	Restarts(ctx context.Context, topic string, epoch likes.Epoch) (map[likes.Epoch]map[int]int64, error)
+	ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error)
 }
 
-// SharedOf is like [Of], and panics unless db is the Postgres store, or embeds it.
-func SharedOf(db any) Shared { return db.(Shared) } //nolint:forcetypeassert // see implementations_test.go
+// AsShared returns a Postgres database with all its methods, and nil for SQLite.
+func AsShared(db Database) Shared {
+	shared, _ := db.(Shared)
+	return shared
+}
 
-// Of returns all methods of a database. It panics unless db is one of the SQL stores, or embeds one.
-func Of(db store.CountLedger) Database { return db.(Database) } //nolint:forcetypeassert // see implementations_test.go
-
-// JoinedOf is like [Of], and also accepts a [clusters.Store].
-func JoinedOf(all clusters.DB) Joined { return all.(Joined) } //nolint:forcetypeassert // see implementations_test.go
+var _ Shared = (*postgres.Store)(nil)

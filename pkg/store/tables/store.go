@@ -2,7 +2,6 @@ package tables
 
 import (
 	"context"
-	"errors"
 
 	"likectl/pkg/userhash"
 )
@@ -46,6 +45,8 @@ type Store interface {
 	// Write applies the batches in one transaction. It updates neither counts nor caches, and the [Feed] does not
 	// record these writes.
 	Write(ctx context.Context, batches ...Batch) error
+	// WriteIf is like Write, but writes only if a note has the given text.
+	WriteIf(ctx context.Context, note, text string, batches ...Batch) (written bool, err error)
 
 	// HashKey returns the key with which the ids of erased users are hashed.
 	HashKey(ctx context.Context) (userhash.Key, error)
@@ -58,19 +59,6 @@ type Store interface {
 	Note(ctx context.Context, name string) (string, error)
 	// SetNote stores a named text; "" removes it. Setting [Closed] waits for running writes.
 	SetNote(ctx context.Context, name, text string) error
-}
-
-// Fenced is a store that can make a write conditional on the text of a note. Both SQL stores implement it.
-type Fenced interface {
-	WriteIf(ctx context.Context, note, text string, batches ...Batch) (written bool, err error)
-}
-
-// WriteIf calls [Fenced.WriteIf], which [Store] cannot gain without breaking other programs.
-func WriteIf(ctx context.Context, s Store, note, text string, batches ...Batch) (written bool, err error) {
-	if fenced, ok := s.(Fenced); ok {
-		return fenced.WriteIf(ctx, note, text, batches...)
-	}
-	return false, errors.ErrUnsupported
 }
 
 // Change records that the row with the given key was inserted, updated or deleted.

@@ -132,12 +132,12 @@ func (d mortal) UnwatchCounters(ctx context.Context) error {
 
 // mortalFirst is the same for the record.
 type mortalFirst struct {
-	store.SlotMover
+	slots.First
 	budget *budget
 }
 
 func (f mortalFirst) PutMove(ctx context.Context, record []byte) error {
-	return f.budget.call(func() error { return f.SlotMover.PutMove(ctx, record) })
+	return f.budget.call(func() error { return f.First.PutMove(ctx, record) })
 }
 
 // crowd generates load. Each client has its own users, so it knows their final state. Some clients only like, so their

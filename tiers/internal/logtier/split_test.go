@@ -12,7 +12,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/abilities"
 	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
@@ -104,8 +103,8 @@ func (k *node) cluster(db *database) logtier.Cluster {
 	}
 	counts := countLedger{ledger: ledger{k, db}}
 	l := splitledger.New(counts, splitledger.Config{
-		Abilities: abilities.Database{Recounts: counts},
-		Topic:     "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second},
+		Recounts: counts,
+		Topic:    "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second},
 		Filter: edgefilter.New(db.n, edgefilter.Config{Layout: k.layout(), Log: queue{k}, Cache: blockCache{k}}),
 	})
 	k.split.mu.Lock()

@@ -105,7 +105,7 @@ func (f servers) start(tb testing.TB, n int) *process {
 		Slots: even, Topic: f.topic, Clock: p.clock,
 		CacheGuard: &simtest.Guard{Limit: f.within(time.Second)}, LogGuard: &simtest.Guard{Limit: f.within(3 * time.Second)},
 	}
-	var all []clusters.DB
+	var all []clusters.Member
 	var maps []store.SlotMaps
 	for _, dsn := range f.dsns {
 		db, err := postgres.Open(ctx, postgres.Config{DSN: dsn, MaxConns: 8, Writers: 5, StatementTimeout: f.within(2 * time.Second), Cached: true})

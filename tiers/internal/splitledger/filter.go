@@ -23,7 +23,7 @@ func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64
 
 // Restarts implements [edgefilter.Database].
 func (l *Ledger) Restarts(ctx context.Context, epoch likes.Epoch) (edgefilter.Restarts, error) {
-	db := l.cfg.Abilities.Server
+	db := l.cfg.Server
 	if db == nil {
 		return edgefilter.Restarts{}, nil
 	}

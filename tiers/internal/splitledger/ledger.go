@@ -11,7 +11,8 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/abilities"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/recount"
 	"likectl/tiers/internal/edgefilter"
 )
 
@@ -23,6 +24,20 @@ type Database interface {
 	store.DirtyLog
 }
 
+// Edits reports the edits that bypass the log to the caches and the change feed.
+type Edits interface {
+	outbox.Store
+	SetGeneration(ctx context.Context) (int64, error)
+	OutdateEdges(ctx context.Context) error
+	MarkDirty(ctx context.Context, keys []store.CellKey) error
+}
+
+// Server is a database that several processes share, and that may restart.
+type Server interface {
+	Restarts(ctx context.Context, topic string, epoch likes.Epoch) (map[likes.Epoch]map[int]int64, error)
+	ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error)
+}
+
 // Observer is notified of a ledger's leases and commits.
 type Observer interface {
 	// Leased receives the partitions that this process holds.
@@ -31,13 +46,17 @@ type Observer interface {
 	Committed(writes []store.Write)
 }
 
-// Config configures a ledger. Only the first four fields are required.
+// Config configures a ledger. Only the first three fields are required.
 type Config struct {
 	Topic     string
 	Layout    shard.Layout
 	Registers store.Registers
-	// Abilities are those of the database.
-	Abilities abilities.Database
+	// Edits is the database too. Only simulations leave it out.
+	Edits Edits
+	// These three are the database if it is Postgres.
+	Server   Server
+	Turns    store.TopicTurns
+	Recounts recount.Database
 	// Guard is the circuit breaker of the edge store, Registers.
 	Guard    ladder.Guard
 	Filter   *edgefilter.Filter

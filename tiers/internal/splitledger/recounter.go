@@ -91,7 +91,7 @@ func (r *Recounter) Status() (left int64, incomplete bool) { return r.left.Load(
 // Run works until the context ends.
 func (r *Recounter) Run(ctx context.Context) {
 	r.ledger = r.Store.ledgers[r.Database]
-	r.db = r.ledger.cfg.Abilities.Recounts
+	r.db = r.ledger.cfg.Recounts
 	r.budget = pace.Share{OneIn: recountOneIn, Burst: recountBurst}
 
 	job := lifecycle.Job{

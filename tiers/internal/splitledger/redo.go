@@ -258,7 +258,7 @@ func (l *Ledger) copyRedos(ctx context.Context, leases []store.Share) (copied, e
 // clear deletes the redo records of the given leased partitions, and returns the partitions for which it succeeded.
 func (l *Ledger) clear(ctx context.Context, leases []store.Share) ([]store.Share, error) {
 	// One transaction matters under light load, when a partition becomes idle and needs clearing after nearly every like.
-	if db := l.cfg.Abilities.Server; db != nil && len(leases) > 1 {
+	if db := l.cfg.Server; db != nil && len(leases) > 1 {
 		return db.ClearRedos(ctx, l.cfg.Topic, leases)
 	}
 	for i, s := range leases {

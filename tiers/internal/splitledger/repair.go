@@ -31,7 +31,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 func (s *Store) repairOne(ctx context.Context, k store.Key) (store.Drift, error) {
 	l := s.Of(k.Item)
 	d, err := l.repair(ctx, s.log, k)
-	if db := l.cfg.Abilities.SQL; db != nil && err == nil {
+	if db := l.cfg.Edits; db != nil && err == nil {
 		err = outbox.RecordRepair(ctx, db, k)
 	}
 	return d, err
@@ -65,7 +65,7 @@ func (s *Store) RepairAll(ctx context.Context, keys []store.Key) error {
 
 // repairQuiet repairs the counters that do not change during their recount, and returns the others.
 func (l *Ledger) repairQuiet(ctx context.Context, keys []store.Key) (left []store.Key, _ error) {
-	if l.cfg.Abilities.Recounts == nil {
+	if l.cfg.Recounts == nil {
 		return keys, nil
 	}
 	all, err := l.recount(ctx, keys)
@@ -85,7 +85,7 @@ func (l *Ledger) correct(ctx context.Context, results []recounted) (corrected, u
 		}
 	}
 	if len(corrections) > 0 {
-		corrected, err = l.cfg.Abilities.Recounts.CorrectCounts(ctx, corrections)
+		corrected, err = l.cfg.Recounts.CorrectCounts(ctx, corrections)
 	}
 
 	for _, c := range results {
@@ -147,7 +147,7 @@ func (l *Ledger) outdateDoubted(ctx context.Context, within time.Duration) error
 // earlier recount for which the log lacked records.
 func (s *Store) CheckedAll(ctx context.Context, began time.Time) error {
 	for _, l := range s.ledgers {
-		db := l.cfg.Abilities.Recounts
+		db := l.cfg.Recounts
 		if db == nil {
 			continue
 		}

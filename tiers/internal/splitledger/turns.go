@@ -41,7 +41,7 @@ func (l *Ledger) ReadCounts(ctx context.Context, q store.CountQuery) (store.Coun
 // topic's turn, readInTurn first tries to take over.
 func (l *Ledger) readInTurn(ctx context.Context, q store.CountQuery) (store.CountSnapshot, error) {
 	snap, err := l.Database.ReadCounts(ctx, q)
-	if turns := l.cfg.Abilities.Turns; turns != nil && err == nil && !l.hasTurn(&snap) {
+	if turns := l.cfg.Turns; turns != nil && err == nil && !l.hasTurn(&snap) {
 		var taken bool
 		taken, err = turns.TakeTurn(ctx, l.cfg.Topic, minTurn)
 		if taken {

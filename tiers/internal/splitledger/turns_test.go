@@ -123,7 +123,7 @@ func (w *twoTopics) run(ctx context.Context) bool {
 	for topic := range w.shares {
 		aggregators.Go(func() {
 			cfg := Config{Topic: topic, Layout: onePartition, Registers: w}
-			cfg.Abilities.Turns = w
+			cfg.Turns = w
 			l, log := New(w, cfg), []store.Write(nil)
 			for {
 				w.mu.Lock()

@@ -34,7 +34,7 @@ func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (a
 
 // outdateEdges invalidates the cached copies of users' edges.
 func (l *Ledger) outdateEdges(ctx context.Context) error {
-	if db := l.cfg.Abilities.SQL; db != nil {
+	if db := l.cfg.Edits; db != nil {
 		return db.OutdateEdges(ctx)
 	}
 	return nil
@@ -42,7 +42,7 @@ func (l *Ledger) outdateEdges(ctx context.Context) error {
 
 // SetGeneration implements [store.SetSource].
 func (l *Ledger) SetGeneration(ctx context.Context) (int64, error) {
-	if db := l.cfg.Abilities.SQL; db != nil {
+	if db := l.cfg.Edits; db != nil {
 		return db.SetGeneration(ctx)
 	}
 	return 1, nil

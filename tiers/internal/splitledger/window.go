@@ -78,7 +78,7 @@ func (l *Ledger) markSkipped(ctx context.Context, w store.Window, floors []store
 	if len(skipped) == 0 {
 		return nil
 	}
-	if db := l.cfg.Abilities.SQL; db != nil {
+	if db := l.cfg.Edits; db != nil {
 		return db.MarkDirty(ctx, skipped)
 	}
 	return nil
