@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"likectl/pkg/bounded"
 )
 
 // Format is the version of the file's format.
@@ -197,7 +199,7 @@ func Read(path string) ([]Run, error) {
 	}
 	defer f.Close() //nolint:errcheck // the file is only read
 	var runs []Run
-	d := json.NewDecoder(f)
+	d := json.NewDecoder(bounded.Decode(f))
 	for {
 		var r Run
 		err := d.Decode(&r)

@@ -17,6 +17,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/bounded"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -51,7 +52,7 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 	set.StringSliceVar(&o.causes, "cause", nil, "print only changes with these `CAUSES`: request, import, merge, erasure")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if saved, err := os.ReadFile(o.cursorFile); err == nil {
+		if saved, err := bounded.ReadText(o.cursorFile); err == nil {
 			o.cursor = strings.TrimSpace(string(saved))
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return cli.Usagef("--cursor-file: %w", err)

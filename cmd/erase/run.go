@@ -14,6 +14,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/bounded"
 	"likectl/pkg/erase"
 	"likectl/pkg/export"
 	"likectl/pkg/ids"
@@ -219,7 +220,7 @@ func readReceipt(path string) (erase.Receipt, error) {
 		return erase.Receipt{}, err
 	}
 	defer func() { _ = f.Close() }() // read-only, so a close error loses nothing
-	return erase.ReadReceipt(f)
+	return erase.ReadReceipt(bounded.Decode(f))
 }
 
 func status(ctx context.Context, out, _ io.Writer, o Options) error {

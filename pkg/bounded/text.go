@@ -1,17 +1,22 @@
 package bounded
 
 import (
+	"bytes"
+	"io"
 	"os"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
-// Text converts a file's contents to UTF-8. A byte order mark, as Windows tools write it, selects the encoding. Invalid
-// bytes, as in Latin-1 comments, become U+FFFD.
+// Decode converts a user's file to UTF-8. A byte order mark, as Windows tools write it, selects the encoding. Without one,
+// the bytes pass unchanged.
+func Decode(r io.Reader) io.Reader { return transform.NewReader(r, unicode.BOMOverride(transform.Nop)) }
+
+// Text is like [Decode] for a file's contents. Invalid bytes, as in Latin-1 comments, become U+FFFD.
 func Text(contents []byte) ([]byte, error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(unicode.UTF8.NewDecoder()), contents)
-	return text, err
+	text, err := io.ReadAll(Decode(bytes.NewReader(contents)))
+	return bytes.ToValidUTF8(text, []byte("\uFFFD")), err
 }
 
 // ReadText returns the [Text] of a file. Unlike [ReadFile], it has no limit, and also reads a pipe.

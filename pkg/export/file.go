@@ -1,7 +1,6 @@
 package export
 
 import (
-	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/klauspost/compress/gzip"
+
+	"likectl/pkg/atomicfile"
 )
 
 // File is an output file that is written atomically. Data goes to a temporary file, which

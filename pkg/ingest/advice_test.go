@@ -79,6 +79,7 @@ func TestAnSQLDumpIsRefusedWithAnyFlags(t *testing.T) {
 		"-- Stars\r\n\r\nDROP TABLE IF EXISTS `stars`;\r\n",
 		"/*!40101 SET NAMES utf8 */;\n/* two\nlines */\nLOCK TABLES `stars` WRITE;\nINSERT INTO `stars` VALUES (1,2);\n",
 		"--\n\\restrict abc\nSET row_security = off;\nSELECT pg_catalog.set_config('a', '', false);\nCOPY public.stars (a, b) FROM stdin;\n1\t2\n",
+		strings.Repeat("-- a long comment\n", 1000) + "INSERT INTO stars VALUES (1,2);\n",
 		"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE stars(a, b);\n",
 		"USE [shop]\nGO\nINSERT [dbo].[stars] ([a], [b]) VALUES (1, 2)\n",
 		utf8BOM + "insert into stars (id, user_id, item_id, at) values\n(1, 2, 3, 4);\n",

@@ -98,8 +98,6 @@ func TestEveryWayToSaveAFileGivesTheSameLikes(t *testing.T) {
 		"names as words":       with("user_id", "User ID", "item_type", "ItemType", "liked_at", "Liked At"),
 		"floats":               with("41,", "41.0,", "800", "800.0"),
 		"UTF-16 with BOM":      encode(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), with(",", "\t", "\n", "\r\n")),
-		"UTF-16 without BOM":   encode(t, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), clean),
-		"UTF-32":               encode(t, utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), clean),
 		"Windows-1252":         with("\n", ",Gr\xf6\xdfe\n"),
 		"zstd":                 string(packer.EncodeAll([]byte(clean), nil)),
 		"title":                "[Likes] by user_id, 2023\n,,,,\nExported,2023-12-01\nRows,2\n\n" + clean,
@@ -258,4 +256,16 @@ func FuzzAListOfUsersNeverPanics(f *testing.F) {
 			require.Empty(t, got.IDs)
 		}
 	})
+}
+
+func TestAnEncodingThatIsNotReadIsNamed(t *testing.T) {
+	for _, e := range []encoding.Encoding{
+		unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
+		unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+		utf32.UTF32(utf32.BigEndian, utf32.UseBOM),
+		utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
+	} {
+		_, err := OpenReader(strings.NewReader(encode(t, e, "user_id,item_type,item_id\n1,post,1\n")), ReaderConfig{})
+		require.ErrorContains(t, err, "as UTF-32 has, or UTF-16 without a byte order mark", e)
+	}
 }

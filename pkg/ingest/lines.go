@@ -4,15 +4,14 @@ import (
 	"bufio"
 	"bytes"
 	"compress/bzip2"
-	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
 
+	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
+
+	"likectl/pkg/bounded"
 )
 
 // MaxLine is the longest line or record in bytes. The bound keeps a file without
@@ -79,26 +78,22 @@ func checkNotArchive(buf *bufio.Reader) error {
 	}
 }
 
-// decode converts UTF-16 and UTF-32 input to UTF-8. It does not convert other encodings, such as Latin-1. Their
-// digits and separators are the same bytes as in UTF-8, and a text id that is not valid UTF-8 is rejected later.
-func decode(buf *bufio.Reader) *bufio.Reader {
-	var enc encoding.Encoding
-	switch head, _ := buf.Peek(4); {
-	case len(head) < 2:
-	case string(head) == "\xff\xfe\x00\x00", string(head) == "\x00\x00\xfe\xff":
-		enc = utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)
-	case head[0] == 0xff && head[1] == 0xfe, head[0] != 0 && head[1] == 0:
-		enc = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case head[0] == 0xfe && head[1] == 0xff, head[0] == 0 && head[1] != 0:
-		enc = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
+// decode returns the input as UTF-8. It does not convert code pages such as Latin-1. Their digits and separators are the
+// same bytes as in UTF-8, and a text id that is not valid UTF-8 is rejected later.
+func decode(raw *bufio.Reader) (*bufio.Reader, error) {
+	buf := bufio.NewReaderSize(bounded.Decode(raw), MaxLine)
+
+	// Decode all that has arrived, for the checks of the format, which must not wait for a pipe.
+	head, err := buf.Peek(4) // the next read reports any error
+	hasNUL := bytes.IndexByte(head, 0) >= 0
+	for err == nil && raw.Buffered() > 0 {
+		_, err = buf.Peek(buf.Buffered() + 1)
 	}
-	if enc != nil {
-		return bufio.NewReaderSize(enc.NewDecoder().Reader(buf), MaxLine)
+
+	if hasNUL {
+		return nil, errors.New("it has NUL bytes, as UTF-32 has, or UTF-16 without a byte order mark; save it as UTF-8")
 	}
-	if startsWith(buf, utf8BOM) {
-		_, _ = buf.Discard(len(utf8BOM)) // discarding buffered bytes cannot fail
-	}
-	return buf
+	return buf, nil
 }
 
 func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }

@@ -130,7 +130,10 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 		return openRows(rows, s)
 	}
 
-	buf = decode(buf)
+	buf, err = decode(buf)
+	if err != nil {
+		return nil, err
+	}
 	if s.table == bulk.Items {
 		buf = bufio.NewReaderSize(buf, maxItemRow)
 	}
