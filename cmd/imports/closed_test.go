@@ -86,7 +86,7 @@ func TestAdviceSuitsTheInput(t *testing.T) {
 		{"item_id,locked\n1,0.0E+00\n", "--kind items --map locked:=false,*=true", "may mean that the column is not set"},
 		{"Page,Hits\n/a,3\n", "--counter views" + text, "add --columns item_id=COLUMN,count=COLUMN"},
 		{"7,3\n", "--counter views", "--columns item_id=1,count=2"},
-		{`{"pages":[{"path":"/a","n":3}],"staff":[]}`, "--counter views --columns item_id=path,count=n" + text, `one of the lists "pages", "staff"`},
+		{`{"pages":[{"path":"/a","n":3}],"staff":[]}`, "--counter views --columns item_id=path,count=n" + text, `"pages", "staff" are lists`},
 		{"a\n1\n", "--columns user_id=a,item_id=a", "given for two fields"},
 	} {
 		t.Run(c.want, func(t *testing.T) {

@@ -116,7 +116,7 @@ func TestADoubtStopsTheImportBeforeItsFirstWrite(t *testing.T) {
 		{"user_id,item_id\nanonymous,1\neva,1\nanonymous,1\n", "", "--where 'user_id!=anonymous', and import their numbers as starting totals"},
 		{"user_id,item_id\neva,likectl-unknown-item-6f1c0b52\n", "", "is reserved"},
 		{"<?xml version=\"1.0\"?>\n<likes>\n</likes>\n", "", "it is XML"},
-		{`[{"type":"header","version":"5.2"},{"type":"table","data":[{"user_id":"1","item_id":"1"}]}]`, "", "jq -c '.[] | .data // empty | .[]'"},
+		{`[{"type":"header","version":"5.2"},{"type":"table","data":[{"user_id":"1","item_id":"1"}]}]`, "", "an export of phpMyAdmin"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			data := t.TempDir()

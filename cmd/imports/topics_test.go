@@ -89,7 +89,7 @@ func TestUnreadableTopicsGetAdviceThatWorks(t *testing.T) {
 		{"", "item_id;visibility;topic\r\n1;public;Travel\r\n2;private;Caf\xe9\r\n", "skip", "save the file as UTF-8; nothing was imported"},
 		{"", "{\"item_id\":1}\n{\"item_id\":2,\"topic\":\"Caf\xe9\"}", "skip", "save the file as UTF-8; nothing was imported"},
 		{textIDs, "item_id;visibility\na;public\ncaf\xe9;private\n", "skip", "save the file as UTF-8; nothing was imported"},
-		{"", `{"item_id":1,"topic":["go","sql"]}`, "stop", "an item has one topic; keep the first with jq -c '.topic = .topic[0]'"},
+		{"", `{"item_id":1,"topic":["go","sql"]}`, "stop", "an item has one topic; keep only one entry"},
 		{"", `{"item_id":1,"owner_id":[1,2]}`, "stop", "an item has one owner_id"},
 		{"", `{"item_id":[1,2],"topic":"go"}`, "stop", "make one row of each entry"},
 	} {

@@ -114,22 +114,3 @@ func (s *service) keepLiking() (stop func() int) {
 	}()
 	return func() int { return <-done }
 }
-
-func TestViewsWithoutColumnNamesAreImportedAsAdvised(t *testing.T) {
-	t.Parallel()
-	longtest.Program(t, "jq")
-	for _, text := range []string{
-		"{\n  \"/tea/\": 31,\n  \"/jam/\": 4\n}\n",
-		`{"total": 2, "top pages": [["/tea/", "31"], ["/jam/", "4"]]}`,
-		`{"views": {"/tea/": 31, "/jam/": 4}}`,
-		`[["/tea/", 31], ["/jam/", 4]]`,
-	} {
-		s := newService(t, 1)
-		s.writeFile("views.json", text)
-		refusal := s.fails(2, "import", "views.json", "--create", "--item-type", "post", "--counter", "views")
-		s.shell(regexp.MustCompile(`jq -c '[^']*'`).FindString(refusal) + " <views.json >rows.json")
-		s.run("import", "rows.json", "--create", "--item-type", "post", "--counter", "views")
-		s.start()
-		s.answers(`"views":31`, "GET", countOf("/tea/"), "")
-	}
-}

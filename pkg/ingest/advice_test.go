@@ -1,59 +1,25 @@
 package ingest
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/ids"
-	"likectl/pkg/longtest"
 )
 
-// followAdvice runs the last command of an error message on a file, and returns its output.
-func followAdvice(t *testing.T, message, text string) string {
-	t.Helper()
-	commands := regexp.MustCompile(`(perl -pe '[^']*' FILE \| )?jq -c '[^']*'`).FindAllString(message, -1)
-	require.NotEmpty(t, commands, message)
-	cmd := exec.CommandContext(t.Context(), "sh", "-c", commands[len(commands)-1])
-	cmd.Dir = t.TempDir()
-	cmd.Stdin = strings.NewReader(text)
-	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "FILE"), []byte(text), 0o600))
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s\n%s", message, out)
-	return string(out)
-}
-
-func TestAdviceForJSONWorksAsPrinted(t *testing.T) {
-	longtest.Program(t, "jq")
-	longtest.Program(t, "perl")
+func TestRowsInsideAnObjectAreNamed(t *testing.T) {
 	const columns = "item_id=slug,user_id=fans"
-	const rows = `{"user_id":"u1","item_id":"a.b"},{"user_id":"912345678901234567","item_id":"a.b"}`
-	const fans = `["u1","912345678901234567"]`
-	padding := strings.Repeat(" ", 4*MaxLine)
-	for name, e := range map[string]export{
-		"an array of posts":        {text: `[{"slug":"c","fans":[]},{"slug":"d"},{"slug":"a.b","fans":` + fans + `}]`, columns: columns},
-		"a post on each line":      {text: `{"slug":"a.b","fans":` + fans + "}\n" + `{"slug":"c","fans":null}`, columns: columns},
-		"a long post":              {text: `[{"slug":"a.b","fans":` + fans + padding + `}]`, columns: columns},
-		"an array of pages":        {text: `[{"rows":[` + rows + `]},{"rows":[]}]`},
-		"likers by post":           {text: `{"a.b":` + fans + `,"c":[],"d":null}`},
-		"likers by post, wrapped":  {text: `{"all-likes":{"a.b":` + fans + `}}`, columns: columns},
-		"likers by post, long":     {text: `{"a.b":` + fans + padding + `}`},
-		"a number that jq rounds":  {text: `{"a.b":["u1",912345678901234567]}`},
-		"long numbers in any form": {text: `[{"slug":"a.b","x":[-0.12345678901234567,"\" 1234567890123456"],"fans":["u1",912345678901234567]}]`, columns: columns},
+	for want, e := range map[string]export{
+		"fans is not a string or a number but a list": {text: `[{"slug":"a","fans":["u1"]}]`, columns: columns},
+		`"rows" is a list`:                            {text: `[{"rows":[{"user_id":"u1","item_id":"a"}]}]`},
+		`are lists: make one row of each entry`:       {text: `{"a":["u1"],"c":[],"d":null}`},
+		"if the rows are inside one object":           {text: `{"a":["u1"]` + strings.Repeat(" ", 4*MaxLine) + `}`},
 	} {
-		t.Run(name, func(t *testing.T) {
-			_, _, err := e.read(t)
-			require.Error(t, err)
-			e.text = followAdvice(t, err.Error(), e.text)
-			got, _, err := e.read(t)
-			require.NoError(t, err)
-			require.Equal(t, []string{"u1 likes a.b", "912345678901234567 likes a.b"}, got)
-		})
+		rows, _, err := e.read(t)
+		require.ErrorContains(t, err, want)
+		require.Empty(t, rows, want)
 	}
 }
 

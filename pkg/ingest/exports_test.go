@@ -92,20 +92,20 @@ func TestExportsAreRefusedWithAdviceBeforeAnyRow(t *testing.T) {
 	require.NoError(t, errors.Join(files.WriteHeader(&tar.Header{Name: "likes.csv"}), files.Close(), zipped.Close()))
 	const keyed = `{"k1":{"user_id":"u1","item_id":"/x"},"k2":{"user_id":"u2","item_id":"/x"}}`
 	for want, e := range map[string]export{
-		"counter is missing":                                {text: "user_id,item_id,counter\nu1,/x,\n", mapping: "counter:1=upvote"},
-		"it is a tar archive":                               {text: archive.String()},
-		"--map counter:1=upvote,-1=downvote":                {text: signedVotes, columns: "action=vote"},
-		"--map counter:like=upvote,dislike=downvote":        {text: dislikes, columns: "action=status"},
-		"it is a SQLite database":                           {text: "SQLite format 3\x00\x10"},
-		"line 3: it is a second header":                     {text: "user_id,item_id\nu1,/x\nitem_id,user_id\n/y,u2\n"},
-		"add --columns counter=COLUMN":                      {text: signedVotes, mapping: "counter:1=upvote"},
-		`no column "deleted", which --where names`:          {text: postActions, where: []string{"deleted="}},
-		`keys such as "k1"; take them out with jq -c '.[]'`: {text: keyed},
-		`jq -c '."all-likes"[]'`:                            {text: `{"all-likes":` + keyed + `}`},
-		`jq -c '.data.rows[]'`:                              {text: `{"data":{"rows":[{"user_id":"u1"}]}}`},
-		"--columns 'user_id=by.login'":                      {text: `{"by":{"login":"u1","roles":[]},"item_id":"/x"}`, columns: "user_id=by"},
-		"a list, and no user is named":                      {text: `{"orderedItems":["/x"]}`, columns: "item_id=orderedItems"},
-		"jq -c '.fans = (.fans // [])[]'":                   {text: `{"fans":["u1"],"item_id":"/x"}`, columns: "user_id=fans"},
+		"counter is missing":                          {text: "user_id,item_id,counter\nu1,/x,\n", mapping: "counter:1=upvote"},
+		"it is a tar archive":                         {text: archive.String()},
+		"--map counter:1=upvote,-1=downvote":          {text: signedVotes, columns: "action=vote"},
+		"--map counter:like=upvote,dislike=downvote":  {text: dislikes, columns: "action=status"},
+		"it is a SQLite database":                     {text: "SQLite format 3\x00\x10"},
+		"line 3: it is a second header":               {text: "user_id,item_id\nu1,/x\nitem_id,user_id\n/y,u2\n"},
+		"add --columns counter=COLUMN":                {text: signedVotes, mapping: "counter:1=upvote"},
+		`no column "deleted", which --where names`:    {text: postActions, where: []string{"deleted="}},
+		`keys such as "k1"; take them out first`:      {text: keyed},
+		`the rows are the values of an object`:        {text: `{"all-likes":` + keyed + `}`},
+		`"data.rows" is a list`:                       {text: `{"data":{"rows":[{"user_id":"u1"}]}}`},
+		"--columns 'user_id=by.login'":                {text: `{"by":{"login":"u1","roles":[]},"item_id":"/x"}`, columns: "user_id=by"},
+		"a list, and no user is named":                {text: `{"orderedItems":["/x"]}`, columns: "item_id=orderedItems"},
+		"fans is not a string or a number but a list": {text: `{"fans":["u1"],"item_id":"/x"}`, columns: "user_id=fans"},
 	} {
 		rows, _, err := e.read(t)
 		require.ErrorContains(t, err, want)

@@ -179,7 +179,7 @@ func TestARefusalNamesTheCauseAndTheFlag(t *testing.T) {
 		{text: header + "1,post,2,44989.25\n", want: "--time-format excel"},
 		{text: header + "1,post,2,2023\n", want: "gives no date"},
 		{text: header + "1,post,2,2023-03-04 05:06:07 CST\n", want: "add --timezone"},
-		{text: `{"likes":[{"user_id":1}]}`, want: "jq -c"},
+		{text: `{"likes":[{"user_id":1}]}`, want: `"likes" is a list`},
 		{text: `[{"user_id":1,"item_type":"post","item_id":2}`, want: "it ends too early"},
 		{text: `[{"user_id":1,"item_type":"post","item_id":2},{"note":"` + strings.Repeat("x", 4*MaxLine), want: "record 2: it is longer than"},
 		{text: "PK\x03\x04", want: "save the sheet as CSV"},

@@ -3,6 +3,7 @@ package ingest
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 
 	"likectl/pkg/likes"
@@ -54,7 +55,7 @@ func (t *jsonTable) next(r *record) error {
 		return err
 	}
 	if err := t.parse(text, r); err != nil {
-		return t.at(t.explainPair(text, err))
+		return t.at(err)
 	}
 	for f := range r {
 		t.seen[f] = t.seen[f] || r[f] != nil
@@ -74,7 +75,7 @@ func (t *jsonTable) nextText() ([]byte, error) {
 		line, err := t.lines.next()
 		if errors.Is(err, ErrLineTooLong) {
 			if t.lines.n == 1 {
-				err = t.explainTooLong(err)
+				err = fmt.Errorf("%w; %s", err, wrappedAdvice)
 			}
 			return nil, t.at(err)
 		}
@@ -87,7 +88,7 @@ func (t *jsonTable) nextText() ([]byte, error) {
 	var syntax *json.SyntaxError
 	switch {
 	case errors.Is(err, ErrLineTooLong):
-		return nil, refuse(t.at(t.explainTooLong(err)))
+		return nil, refuse(t.at(fmt.Errorf("%w; %s", err, wrappedAdvice)))
 	case errors.As(err, &syntax), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF) && t.opened:
 		return nil, refuse(t.at(errJSON(err)))
 	default:

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -42,3 +43,6 @@ func (r *Reader) checkStandIn(m likes.Mutation) error {
 	}
 	return nil
 }
+
+// column returns the name under which a field is read.
+func (s *schema) column(f field) string { return cmp.Or(s.source[f], f.String()) }
