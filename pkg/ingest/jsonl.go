@@ -2,15 +2,22 @@ package ingest
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
+	"slices"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // maxKeys limits the cache of JSON member names, which could otherwise grow with every row of a file.
 const maxKeys = 1000
+
+// maxPath limits the column name of an inner object, and so how deep objects are followed.
+const maxPath = 200
+
+// lenient leaves the checks of members to the fields that are used.
+var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
 // objects turns JSON objects into records. A member of an inner object is the
 // column "outer.inner".
@@ -22,6 +29,11 @@ type objects struct {
 	// ignoredLists names the array members that map to no field. Both are used in error messages.
 	list         string
 	ignoredLists []string
+
+	source bytes.Buffer
+	json   jsontext.Decoder
+	// path is the column name of the member being read, and values holds the text of the last object's fields.
+	path, values []byte
 }
 
 func (o *objects) fieldOf(name []byte) field {
@@ -45,185 +57,86 @@ func (o *objects) fieldOf(name []byte) field {
 	return f
 }
 
-// parse decodes one JSON object into r. It first tries a fast path that handles only plain strings and integers. Any
-// other input, including invalid JSON, is passed to encoding/json.
-func (o *objects) parse(text []byte, r *record) error {
-	o.list, o.ignoredLists = "", o.ignoredLists[:0]
-	if o.parsePlain(text, r) {
-		return nil
-	}
-	*r = record{}
-	return o.parseTokens(text, r)
-}
+// parse decodes one JSON object into r. Numbers stay as they are written, so that an id is never rounded.
+func (o *objects) parse(text []byte, r *record) (err error) {
+	o.list = ""
+	o.ignoredLists = o.ignoredLists[:0]
+	o.values = slices.Grow(o.values[:0], len(text))
+	o.source = *bytes.NewBuffer(text)
+	o.json.Reset(&o.source, lenient...)
 
-// parsePlain is the fast path for {"name":"text","name":123}. It returns false for anything else.
-func (o *objects) parsePlain(text []byte, r *record) bool {
-	s := scanner{text}
-	if !s.take('{') {
-		return false
-	}
-	for {
-		name, ok := s.text()
-		if !ok || !s.take(':') {
-			return false
-		}
-		value, ok := s.text()
-		if !ok {
-			value, ok = s.integer()
-		}
-		if !ok {
-			return false
-		}
-		if f := o.fieldOf(name); f != noField {
-			if r[f] != nil {
-				return false
-			}
-			r[f] = value
-		}
-		if s.take('}') {
-			return len(s.rest) == 0
-		}
-		if !s.take(',') {
-			return false
-		}
-	}
-}
-
-// scanner reads tokens from the front of a line.
-type scanner struct {
-	rest []byte
-}
-
-func (s *scanner) space() {
-	for len(s.rest) > 0 && (s.rest[0] == ' ' || s.rest[0] == '\t') {
-		s.rest = s.rest[1:]
-	}
-}
-
-func (s *scanner) take(c byte) bool {
-	s.space()
-	if len(s.rest) == 0 || s.rest[0] != c {
-		return false
-	}
-	s.rest = s.rest[1:]
-	return true
-}
-
-// text reads a string of printable ASCII without escapes.
-func (s *scanner) text() ([]byte, bool) {
-	s.space()
-	if len(s.rest) == 0 || s.rest[0] != '"' {
-		return nil, false
-	}
-	for i := 1; i < len(s.rest); i++ {
-		switch c := s.rest[i]; {
-		case c == '"':
-			value := s.rest[1:i:i]
-			s.rest = s.rest[i+1:]
-			return value, true
-		case c == '\\' || c < ' ' || c > '~':
-			return nil, false
-		}
-	}
-	return nil, false
-}
-
-// integer reads a number without a fraction or exponent.
-func (s *scanner) integer() ([]byte, bool) {
-	s.space()
-	n := 0
-	for n < len(s.rest) && s.rest[n] >= '0' && s.rest[n] <= '9' {
-		n++
-	}
-	if n == 0 || n == len(s.rest) || n > 1 && s.rest[0] == '0' {
-		return nil, false
-	}
-	switch s.rest[n] {
-	case ',', '}', ' ', '\t':
-		value := s.rest[:n:n]
-		s.rest = s.rest[n:]
-		return value, true
+	switch o.json.PeekKind() {
+	case '{':
+		err = o.members(o.path[:0], r)
+	case '[':
+		err = errNoObject
 	default:
-		return nil, false
-	}
-}
-
-// parseTokens reads any object. Numbers stay as they are written, so that an id
-// is never rounded.
-func (o *objects) parseTokens(text []byte, r *record) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	t, err := d.Token()
-	switch id, ok := scalar(t); {
-	case err != nil:
-		return errJSON(err)
-	case ok && o.schema.usersOnly:
-		r[userID] = id
-	case t != json.Delim('{'):
-		return errors.New("it is not a JSON object")
-	default:
-		if err := o.members(d, "", r); err != nil {
-			return err
+		r[userID], err = o.scalar()
+		if err == nil && !o.schema.usersOnly {
+			err = errNoObject
 		}
 	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+	if err != nil {
+		return err
+	}
+
+	if len(bytes.TrimSpace(text[o.json.InputOffset():])) > 0 {
 		return errors.New("more than one JSON value on the line")
 	}
 	return nil
 }
 
-// members reads the rest of an object whose opening brace has been read.
-func (o *objects) members(d *json.Decoder, prefix string, r *record) error {
-	for d.More() {
-		t, err := d.Token()
+var errNoObject = errors.New("it is not a JSON object")
+
+// each reads an object. It calls read at the value of each member, with the member's name after a prefix.
+func (o *objects) each(prefix []byte, read func(name []byte) error) error {
+	if _, err := o.json.ReadToken(); err != nil {
+		return errJSON(err)
+	}
+	for o.json.PeekKind() != '}' {
+		quoted, err := o.json.ReadValue()
 		if err != nil {
 			return errJSON(err)
 		}
-		name, _ := t.(string) // the decoder guarantees a string key
-		name = prefix + name
-		if t, err = d.Token(); err != nil {
-			return errJSON(err)
-		}
-		if t == json.Delim('{') && o.schema.fieldOf(name, 0) == noField && len(name) < 200 {
-			if err := o.members(d, name+".", r); err != nil {
-				return err
-			}
-			continue
-		}
-		if err := o.member(d, name, t, r); err != nil {
+		o.path, _ = jsontext.AppendUnquote(prefix, quoted) // invalid bytes become U+FFFD
+		if err := read(o.path); err != nil {
 			return err
 		}
 	}
-	if _, err := d.Token(); err != nil { // the closing brace
-		return errJSON(err)
-	}
-	return nil
+	_, err := o.json.ReadToken()
+	return errJSON(err)
 }
 
-// member reads the value that begins with the token t.
-func (o *objects) member(d *json.Decoder, name string, t json.Token, r *record) (err error) {
-	f := o.fieldOf([]byte(name))
-	value, ok := scalar(t)
-	switch {
-	case ok:
-	case f.isUsed() && t == json.Delim('{'):
-		if value, err = unwrap(d, f, name); err != nil {
-			return err
+// members reads an object into r, and also the objects inside it.
+func (o *objects) members(prefix []byte, r *record) error {
+	return o.each(prefix, func(name []byte) error {
+		if o.json.PeekKind() == '{' && len(name) < maxPath && o.schema.fieldOf(string(name), 0) == noField {
+			return o.members(append(name, '.'), r)
 		}
+		return o.member(name, r)
+	})
+}
+
+// member reads the value of a member into its field, if it has one.
+func (o *objects) member(name []byte, r *record) (err error) {
+	f := o.fieldOf(name)
+	value := []byte{}
+	switch kind := o.json.PeekKind(); {
+	case kind != '{' && kind != '[':
+		value, err = o.scalar()
+	case kind == '{' && f.isUsed():
+		value, err = o.unwrap(f, string(name))
+	case f.isUsed():
+		o.list = string(name)
+		err = errJSON(o.json.SkipValue())
 	default:
-		if err := skipValue(d); err != nil {
-			return errJSON(err)
-		}
-		value = []byte{}
-		if !f.isUsed() {
-			o.ignoredLists = append(o.ignoredLists, name)
-		} else {
-			o.list = name
-		}
+		o.ignoredLists = append(o.ignoredLists, string(name))
+		err = errJSON(o.json.SkipValue())
 	}
-	if f == noField {
-		return nil
+	if err != nil || f == noField {
+		return err
 	}
+
 	if r[f] != nil && f.isUsed() {
 		return fmt.Errorf("it has the field %v twice", f)
 	}
@@ -231,41 +144,29 @@ func (o *objects) member(d *json.Decoder, name string, t json.Token, r *record) 
 	return nil
 }
 
-// scalar returns a JSON scalar as text, or false for an array or object. A null becomes an empty, non-nil slice,
-// so that it differs from a missing member.
-func scalar(t json.Token) ([]byte, bool) {
-	switch v := t.(type) {
-	case nil:
-		return []byte{}, true
-	case string:
-		return append([]byte{}, v...), true
-	case json.Number:
-		return []byte(v), true
-	case bool:
-		return strconv.AppendBool(nil, v), true
-	default:
-		return nil, false
+// scalar reads a value that is no list or object, as text. A null is empty but not nil, unlike a missing member.
+func (o *objects) scalar() ([]byte, error) {
+	value, err := o.json.ReadValue()
+	if err != nil {
+		return nil, errJSON(err)
 	}
-}
 
-// skipValue reads the rest of an array or object that has been opened.
-func skipValue(d *json.Decoder) error {
-	for depth := 1; depth > 0; {
-		t, err := d.Token()
-		if err != nil {
-			return err
-		}
-		switch t {
-		case json.Delim('{'), json.Delim('['):
-			depth++
-		case json.Delim('}'), json.Delim(']'):
-			depth--
-		}
+	start := len(o.values)
+	if value.Kind() == '"' {
+		o.values, _ = jsontext.AppendUnquote(o.values, value) // invalid bytes become U+FFFD, which no id may have
+	} else if value.Kind() != 'n' {
+		o.values = append(o.values, value...)
 	}
-	return nil
+	return slices.Clip(o.values[start:]), nil
 }
 
 func errJSON(err error) error {
+	if err == nil {
+		return nil
+	}
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		err = syntax.Err
+	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = errors.New("it ends too early")
 	}

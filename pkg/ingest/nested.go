@@ -1,7 +1,6 @@
 package ingest
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -18,38 +17,29 @@ var phpMyAdminHeader = regexp.MustCompile(`^\{\s*"type":\s*"header",\s*"version"
 
 // unwrap reads an object found in place of a field's value. It extracts the value from MongoDB's wrappers, such as
 // {"$oid":…} and {"$date":{"$numberLong":…}}.
-func unwrap(d *json.Decoder, f field, path string) ([]byte, error) {
+func (o *objects) unwrap(f field, path string) ([]byte, error) {
 	var value []byte
 	member := "id" // the name of the only member, or of the one that an error should suggest
 	members := 0
-	for ; d.More(); members++ {
-		key, err := d.Token()
-		if err != nil {
-			return nil, errJSON(err)
-		}
-		name, _ := key.(string)
+	err := o.each(nil, func(text []byte) (err error) {
+		name := string(text)
 		if members == 0 || fold(name) == "id" {
 			member = name
 		}
+		members++
 
-		t, err := d.Token()
-		var ok bool
-		value, ok = scalar(t)
-		switch {
-		case err != nil || ok:
-		case t == json.Delim('{') && name == "$date" && !strings.HasSuffix(path, name):
-			if value, err = unwrap(d, f, path+"."+name); err != nil {
-				return nil, err
-			}
+		switch kind := o.json.PeekKind(); {
+		case kind != '{' && kind != '[':
+			value, err = o.scalar()
+		case kind == '{' && name == "$date" && !strings.HasSuffix(path, name):
+			value, err = o.unwrap(f, path+"."+name)
 		default:
-			err = skipValue(d)
+			value, err = nil, errJSON(o.json.SkipValue())
 		}
-		if err != nil {
-			return nil, errJSON(err)
-		}
-	}
-	if _, err := d.Token(); err != nil {
-		return nil, errJSON(err)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 
 	if members != 1 || value == nil || !strings.HasPrefix(member, "$") {

@@ -3,6 +3,7 @@ package ingest
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/json"
 	"errors"
 	"io"
 	"strings"
@@ -211,18 +212,21 @@ func TestABrokenStreamIsNotItsEnd(t *testing.T) {
 	require.NotErrorAs(t, err, &bad, "skipping bad lines must not skip this")
 }
 
-func FuzzBothJSONParsersAgree(f *testing.F) {
+func FuzzARowIsReadAsEncodingJSONReadsIt(f *testing.F) {
 	f.Add(`{"user_id":"1","item_type":"post","item_id":7,"liked_at":1}`)
 	f.Add(`{"user_id":01,"item_type":"po\"st","item_id": 7 ,"counter":null}`)
+	f.Add(`{"a":{"b":[1],"c":{"d":true}},"item_id":"\u00e9\\"}`)
 	f.Fuzz(func(t *testing.T, text string) {
-		var plain, tokens record
+		var r record
 		o := objects{schema: &schema{}, keys: map[string]field{}}
-		if o.parsePlain([]byte(text), &plain) {
-			require.NoError(t, o.parseTokens([]byte(text), &tokens))
-			for n := range plain {
-				require.Equal(t, plain[n] == nil, tokens[n] == nil)
-				require.Equal(t, string(plain[n]), string(tokens[n]))
-			}
+		if o.parse([]byte(text), &r) != nil {
+			return
+		}
+		var members map[string]json.RawMessage
+		require.NoError(t, json.Unmarshal([]byte(strings.TrimSpace(text)), &members))
+		var want string
+		if json.Unmarshal(members["item_id"], &want) == nil {
+			require.Equal(t, want, string(r[itemID]))
 		}
 	})
 }
