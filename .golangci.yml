@@ -103,6 +103,7 @@ linters:
             - '!$test'
           allow:
             - $gostd
+            - github.com/google/uuid
             - likectl/pkg/likes
         # Imports go one way: cmd -> migrate -> tiers -> pkg. testcontainers/structure checks the groups within pkg.
         pkg:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/google/uuid"
 	"golang.org/x/text/unicode/norm"
 )
 
@@ -23,18 +24,8 @@ func (t Text) Normalize(id string) string {
 	return id
 }
 
-func isUUID(id string) bool {
-	const layout = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
-	if len(id) != len(layout) {
-		return false
-	}
-	for i, c := range []byte(id) {
-		if (c == '-') != (layout[i] == '-') || strings.IndexByte("-0123456789abcdefABCDEF", c) < 0 {
-			return false
-		}
-	}
-	return true
-}
+// isUUID reports whether an id is a UUID in the 8-4-4-4-12 form.
+func isUUID(id string) bool { return len(id) == 36 && uuid.Validate(id) == nil }
 
 // Normalizing returns a resolver that gives all spellings of an id the same key.
 func (t Text) Normalizing(r Resolver) Resolver {

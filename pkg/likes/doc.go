@@ -1,5 +1,5 @@
 // Package likes defines the domain types that all other packages share. It
-// imports only the standard library.
+// imports no other package of likectl.
 //
 // An [Edge] links one user to one item in one counter. Its state is a
 // [Register]: liked or not, plus the [Clock] of the latest operation. An unlike

@@ -3,8 +3,9 @@ package likes
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"encoding/hex"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // EventID identifies one event, such as a view, so that a retried event is counted only once. It is a UUID (RFC 9562)
@@ -25,45 +26,17 @@ func NewEventID(now time.Time) EventID {
 	return e
 }
 
-// The length of a UUID's text form, and the positions of its dashes.
-const uuidLen, dash1, dash2, dash3, dash4 = 36, 8, 13, 18, 23
+// uuidLen is the length of a UUID in the 8-4-4-4-12 form.
+const uuidLen = 36
 
 // ParseEventID parses a UUID in the 8-4-4-4-12 hexadecimal form, in upper or lower case. It returns ErrInvalid for any
 // other form (braces, "urn:uuid:", no dashes) and for the nil UUID.
 func ParseEventID[T ~string | ~[]byte](s T) (EventID, error) {
-	var e EventID
-	if len(s) != uuidLen || s[dash1] != '-' || s[dash2] != '-' || s[dash3] != '-' || s[dash4] != '-' {
+	id, err := uuid.Parse(string(s))
+	if err != nil || len(s) != uuidLen || id == uuid.Nil {
 		return EventID{}, errEvent(s)
 	}
-	n := 0
-	for i := 0; i < uuidLen; i++ {
-		if i == dash1 || i == dash2 || i == dash3 || i == dash4 {
-			continue
-		}
-		d, ok := nibble(s[i])
-		if !ok {
-			return EventID{}, errEvent(s)
-		}
-		e[n/2] = e[n/2]<<4 | d
-		n++
-	}
-	if e == (EventID{}) {
-		return EventID{}, errEvent(s)
-	}
-	return e, nil
-}
-
-func nibble(c byte) (byte, bool) {
-	switch {
-	case c >= '0' && c <= '9':
-		return c - '0', true
-	case c >= 'a' && c <= 'f':
-		return c - 'a' + 10, true
-	case c >= 'A' && c <= 'F':
-		return c - 'A' + 10, true
-	default:
-		return 0, false
-	}
+	return EventID(id), nil
 }
 
 func errEvent[T ~string | ~[]byte](s T) error {
@@ -71,13 +44,4 @@ func errEvent[T ~string | ~[]byte](s T) error {
 }
 
 // String returns the id as a UUID in lower case.
-func (e EventID) String() string {
-	b := make([]byte, 0, uuidLen)
-	for i, group := range [...][]byte{e[:4], e[4:6], e[6:8], e[8:10], e[10:]} {
-		if i > 0 {
-			b = append(b, '-')
-		}
-		b = hex.AppendEncode(b, group)
-	}
-	return string(b)
-}
+func (e EventID) String() string { return uuid.UUID(e).String() }
