@@ -1,5 +1,5 @@
 // Package event defines the format of log records. A record is a JSON object, so
-// other tools can read it. This package encodes and decodes it without reflection.
+// other tools can read it.
 //
 //	{"v":1,"event_id":"0193…","user_id":"123","item_id":"456","item_type":"post","type":1,
 //	 "action":"like","counter":"likes","timestamp":"2026-11-30T12:00:00.000001Z","clock":"892…","region":0}
@@ -16,8 +16,8 @@ package event
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
-	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
@@ -49,13 +49,6 @@ type Event struct {
 	MayRepeat bool
 }
 
-// Values of the "action" member.
-const (
-	like   = "like"
-	unlike = "unlike"
-	add    = "add"
-)
-
 // Of converts a mutation to an event. A Set or Clear must have its timestamp in m.Fixed, and gets the given event
 // id. An Add keeps the event id that it already has.
 func Of(m likes.Mutation, id likes.EventID, typeName string, region uint8) Event {
@@ -63,89 +56,6 @@ func Of(m likes.Mutation, id likes.EventID, typeName string, region uint8) Event
 		id = m.Event
 	}
 	return Event{Mutation: m, ID: id, TypeName: typeName, Region: region}
-}
-
-// Append appends the event to b as JSON. It does not allocate if b has room for about 300 more bytes.
-func Append(b []byte, e Event) []byte {
-	// The closing quote of a string value is written with the name of the next member.
-	b = append(b, `{"v":1,"event_id":"`...)
-	b = appendUUID(b, e.ID)
-	if e.Edge.User != 0 {
-		b = append(b, `","user_id":"`...)
-		b = strconv.AppendInt(b, int64(e.Edge.User), 10)
-	}
-	b = append(b, `","item_id":"`...)
-	b = strconv.AppendInt(b, int64(e.Edge.Item.ID), 10)
-	if e.TypeName != "" {
-		b = append(b, `","item_type":"`...)
-		b = append(b, e.TypeName...) // needs no escaping: likes.ItemTypes allows only a-z, 0-9, _ and -
-	}
-	b = append(b, `","type":`...)
-	b = strconv.AppendInt(b, int64(e.Edge.Item.Type), 10)
-
-	b = append(b, `,"action":"`...)
-	switch e.Op {
-	case likes.Set:
-		b = append(b, like...)
-	case likes.Clear:
-		b = append(b, unlike...)
-	default:
-		b = append(b, add...)
-	}
-	b = append(b, `","counter":"`...)
-	if e.Edge.Counter.IsConfigured() { // write the number, because a reader may not know the configured name
-		b = strconv.AppendInt(b, int64(e.Edge.Counter), 10)
-	} else {
-		b = append(b, e.Edge.Counter.String()...)
-	}
-
-	at := e.LikedAt
-	direct := likes.IsNeverLiked(at)
-	if (direct || at.IsZero()) && e.Fixed != 0 {
-		at = e.Fixed.Time()
-	}
-	if !at.IsZero() {
-		b = append(b, `","timestamp":"`...)
-		b = at.UTC().AppendFormat(b, timeFormat)
-	}
-	if e.Fixed != 0 {
-		b = append(b, `","clock":"`...)
-		b = strconv.AppendInt(b, int64(e.Fixed), 10)
-	}
-	b = append(b, `","region":`...)
-	b = strconv.AppendUint(b, uint64(e.Region), 10)
-
-	if e.Cause != likes.ByRequest {
-		b = append(b, `,"cause":"`...)
-		b = append(b, e.Cause.String()...)
-		b = append(b, '"')
-	}
-	if e.Cause == likes.ByRetraction {
-		b = append(b, `,"retracted":true`...)
-	}
-	if direct { // the user's own unlike
-		b = append(b, `,"direct":true`...)
-	}
-	if e.MayRepeat {
-		b = append(b, `,"may_repeat":true`...)
-	}
-	if e.First {
-		b = append(b, `,"first":true`...)
-	}
-	return append(b, '}')
-}
-
-const timeFormat = "2006-01-02T15:04:05.000000Z07:00"
-
-func appendUUID(b []byte, id likes.EventID) []byte {
-	const digits = "0123456789abcdef"
-	for i, c := range id {
-		if i == 4 || i == 6 || i == 8 || i == 10 {
-			b = append(b, '-')
-		}
-		b = append(b, digits[c>>4], digits[c&15])
-	}
-	return b
 }
 
 // AppendKey appends the log record key for an item to b. The key is TYPE:ID, with both numbers in decimal.
@@ -203,26 +113,6 @@ func parseType(digits []byte) (likes.ItemType, error) {
 	return likes.ItemType(n), nil
 }
 
-// check fills in a parsed event's derived fields. It returns ErrPoison if the
-// event is invalid.
-func (e *Event) check(at time.Time) error {
-	if e.Op == likes.Add {
-		e.Event = e.ID
-		e.Fixed = 0
-		e.LikedAt = time.Time{}
-	} else {
-		switch {
-		case e.Fixed == 0:
-			return poison("a %v without a clock cannot be ordered", e.Op)
-		case e.Op == likes.Clear: // only the member "direct" sets its LikedAt
-		case at.IsZero():
-			e.LikedAt = e.Fixed.Time() // the same default as in Append
-		default:
-			e.LikedAt = at
-		}
-	}
-	if err := e.Validate(); err != nil {
-		return poison("%w", err)
-	}
-	return nil
+func poison(format string, args ...any) error {
+	return fmt.Errorf("%w: "+format, append([]any{ErrPoison}, args...)...)
 }
