@@ -1,18 +1,18 @@
 package auth
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 	"strconv"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/golang-jwt/jwt/v5"
 )
 
 // claims holds a token's raw claims. They are untrusted until the token's signature has been verified.
 type claims struct {
-	members       map[string]json.RawMessage
+	members       map[string]jsontext.Value
 	iss           string
 	aud           []string
 	exp, nbf, iat *jwt.NumericDate
@@ -56,7 +56,7 @@ func (c *claims) readRegistered() (err error) {
 const maxDate = 253402300799
 
 // date parses the named claim as a time in Unix seconds. It returns nil if the claim is missing.
-func date(members map[string]json.RawMessage, name string) (*jwt.NumericDate, error) {
+func date(members map[string]jsontext.Value, name string) (*jwt.NumericDate, error) {
 	raw, ok := members[name]
 	if !ok {
 		return nil, nil //nolint:nilnil // jwt.Claims represents a missing claim as nil

@@ -3,12 +3,12 @@ package auth
 import (
 	"crypto"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/golang-jwt/jwt/v5"
 )
 
@@ -117,7 +117,7 @@ func header(token string) (kid string, err error) {
 
 // checkTokenType checks the typ field of a token's header. It rejects tokens that are not access
 // tokens, such as logout tokens (RFC 8725, 3.11). The type "at+jwt" is defined by RFC 9068.
-func checkTokenType(h map[string]json.RawMessage) error {
+func checkTokenType(h map[string]jsontext.Value) error {
 	typ, err := text(h, "typ")
 	if err != nil {
 		return err

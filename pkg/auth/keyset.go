@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/go-jose/go-jose/v4"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/golang-jwt/jwt/v5"
 
 	"likectl/pkg/bounded"
@@ -47,10 +48,10 @@ func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err 
 	if err != nil {
 		return nil, nil, err
 	}
-	var jwks []json.RawMessage
+	var jwks []jsontext.Value
 	switch list, isJWKS := members["keys"]; {
 	case !isJWKS:
-		jwks = []json.RawMessage{doc}
+		jwks = []jsontext.Value{doc}
 		if _, isKey := members["kty"]; !isKey {
 			return parseCertificates(members, s, p)
 		}
@@ -74,7 +75,7 @@ func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err 
 }
 
 // parseCertificates parses a JSON object that maps key ids to PEM certificates or keys.
-func parseCertificates(members map[string]json.RawMessage, s *Source, p *policy) (keys []*key, bad []error, err error) {
+func parseCertificates(members map[string]jsontext.Value, s *Source, p *policy) (keys []*key, bad []error, err error) {
 	errShape := errors.New("it is neither a JWK nor a JWKS: it has neither kty nor keys, nor certificates by key id")
 	if len(members) == 0 {
 		return nil, nil, errShape
@@ -156,7 +157,7 @@ func newKey(kid, alg string, public any, p *policy) (*key, error) {
 
 // parseJWK parses one JSON Web Key (RFC 7517, RFC 8037). It returns nil and no
 // error if the key's algorithm, purpose or id does not match the source.
-func parseJWK(raw json.RawMessage, s *Source, p *policy) (*key, error) {
+func parseJWK(raw jsontext.Value, s *Source, p *policy) (*key, error) {
 	members, err := object(raw)
 	if err != nil {
 		return nil, err

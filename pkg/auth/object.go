@@ -1,42 +1,21 @@
 package auth
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // object parses a JSON object. Member names are case-sensitive and must be unique (RFC 7519, 4; RFC 7515, 4).
-// json.Unmarshal is not strict enough: it accepts duplicates and reads "Sub" as "sub". An attacker could then craft a
-// token in which likectl and another parser see different users.
-func object(b []byte) (map[string]json.RawMessage, error) {
-	d := json.NewDecoder(bytes.NewReader(b))
-	if open, err := d.Token(); err != nil || open != json.Delim('{') {
+// Otherwise an attacker could craft a token in which likectl and another parser see different users.
+func object(b []byte) (members map[string]jsontext.Value, err error) {
+	if err := json.Unmarshal(b, &members, jsontext.AllowInvalidUTF8(true)); err != nil {
+		return nil, fmt.Errorf("it is not a JSON object with distinct members: %.200v", err) //nolint:errorlint // it may quote a long name
+	}
+	if members == nil {
 		return nil, errors.New("it is not a JSON object")
-	}
-	members := make(map[string]json.RawMessage)
-	for d.More() {
-		token, err := d.Token()
-		if err != nil {
-			return nil, fmt.Errorf("it is not a JSON object: %w", err)
-		}
-		name, _ := token.(string) // the decoder guarantees a string here
-		if _, twice := members[name]; twice {
-			return nil, fmt.Errorf("it has the member %.40q twice", name)
-		}
-		var value json.RawMessage
-		if err := d.Decode(&value); err != nil {
-			return nil, fmt.Errorf("member %.40q: %w", name, err)
-		}
-		members[name] = value
-	}
-	if _, err := d.Token(); err != nil { // the closing brace
-		return nil, fmt.Errorf("it is not a JSON object: %w", err)
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("something follows the JSON object")
 	}
 	return members, nil
 }
@@ -44,7 +23,7 @@ func object(b []byte) (map[string]json.RawMessage, error) {
 // findClaim follows a dotted path through nested objects. It returns the object that
 // contains the claim, and the claim's name within that object. A name may itself
 // contain dots, as in the path https://hasura.io/jwt/claims.x-hasura-user-id.
-func findClaim(members map[string]json.RawMessage, path string) (map[string]json.RawMessage, string) {
+func findClaim(members map[string]jsontext.Value, path string) (map[string]jsontext.Value, string) {
 	if _, ok := members[path]; ok {
 		return members, path
 	}
@@ -58,7 +37,7 @@ func findClaim(members map[string]json.RawMessage, path string) (map[string]json
 }
 
 // text returns the value of the named member, which must be a string. It returns "" if the member is missing.
-func text(members map[string]json.RawMessage, name string) (string, error) {
+func text(members map[string]jsontext.Value, name string) (string, error) {
 	raw, ok := members[name]
 	if !ok {
 		return "", nil
@@ -71,7 +50,7 @@ func text(members map[string]json.RawMessage, name string) (string, error) {
 }
 
 // texts returns the values of the named member, which must be a string or a list of strings.
-func texts(members map[string]json.RawMessage, name string) ([]string, error) {
+func texts(members map[string]jsontext.Value, name string) ([]string, error) {
 	raw, ok := members[name]
 	if !ok {
 		return nil, nil
