@@ -2,11 +2,15 @@ package export
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -143,9 +147,9 @@ func (e *catalogEncoder) addItemColumns(ctx context.Context, pages CatalogPages)
 }
 
 func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.Row, texts map[int64]string) error {
-	id := jsonID
+	id := textOf
 	if e.Format == CSV {
-		id = csvID
+		id = func(n int64, text string) string { return string(csvID(nil, n, text)) }
 	}
 
 	cells := map[string]string{}
@@ -166,9 +170,9 @@ func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.R
 			cells[c.Name] = strconv.FormatBool(n != 0)
 		case n == 0: // no owner
 		case !e.isText(c):
-			cells[c.Name] = string(id(nil, n, ""))
+			cells[c.Name] = id(n, "")
 		case texts[n] != "":
-			cells[c.Name] = string(id(nil, n, texts[n]))
+			cells[c.Name] = id(n, texts[n])
 		default: // the id is lost, or the user was erased after the page was read
 			e.lost.lacks(texts, n) // counts a lost id
 			// A row without its key is left out. An item without its owner stays, so that an import keeps it private.
@@ -183,27 +187,39 @@ func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.R
 		return err
 	}
 	if topic != "" {
-		cells["topic"] = string(id(nil, 0, topic))
+		cells["topic"] = id(0, topic)
 	}
-	e.addLine(cells)
-	return nil
+	return e.addLine(cells)
 }
 
-func (e *catalogEncoder) addLine(cells map[string]string) {
-	var parts []string
-	for _, name := range e.columns {
-		switch {
-		case e.Format == CSV:
-			parts = append(parts, cells[name])
-		case name == "locked" && cells[name] != "":
-			parts = append(parts, `"locked":`+cells[name])
-		case cells[name] != "":
-			parts = append(parts, `"`+name+`":"`+cells[name]+`"`)
+func (e *catalogEncoder) addLine(cells map[string]string) error {
+	e.lines++
+	if e.Format == CSV {
+		row := tables.Map(e.columns, func(name string) string { return cells[name] })
+		e.text = fmt.Appendln(e.text, strings.Join(row, ","))
+		return nil
+	}
+	line, err := json.Marshal(jsonCells{e.columns, cells})
+	e.text = fmt.Appendf(e.text, "%s\n", line)
+	return err
+}
+
+// jsonCells is a row as an object with the members in the order of the columns. Empty cells are left out.
+type jsonCells struct {
+	columns []string
+	cells   map[string]string
+}
+
+func (r jsonCells) MarshalJSONTo(out *jsontext.Encoder) error {
+	tokens := []jsontext.Token{jsontext.BeginObject}
+	for _, name := range r.columns {
+		switch cell := r.cells[name]; {
+		case cell == "":
+		case name == "locked":
+			tokens = append(tokens, jsontext.String(name), jsontext.Bool(cell == "true"))
+		default:
+			tokens = append(tokens, jsontext.String(name), jsontext.String(cell))
 		}
 	}
-	line := strings.Join(parts, ",")
-	if e.lines++; e.Format == JSONL {
-		line = "{" + line + "}"
-	}
-	e.text = fmt.Appendln(e.text, line)
+	return errors.Join(tables.Map(append(tokens, jsontext.EndObject), out.WriteToken)...)
 }

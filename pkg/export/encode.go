@@ -7,6 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/pseudonym"
@@ -16,7 +19,7 @@ import (
 type row struct {
 	edge    likes.Edge
 	likedAt time.Time // zero if unknown
-	// These names never contain characters that need escaping in CSV or JSON.
+	// These names never contain characters that need escaping in CSV.
 	itemType, counter string
 	// name is the user's pseudonym. It is set only if the export uses pseudonyms, in which case edge.User is 0.
 	name pseudonym.Name
@@ -42,11 +45,8 @@ func newSink(out io.Writer, f Format, named bool, text ids.Text) (sink, error) {
 		}
 		return l, nil
 	case JSONL:
-		l := &lines{out: bufio.NewWriterSize(out, bufferSize), line: jsonLine}
-		if named {
-			l.line = jsonNamedLine
-		}
-		return l, nil
+		buffered := bufio.NewWriterSize(out, bufferSize)
+		return jsonLines{buffered, jsontext.NewEncoder(buffered, jsontext.AllowDuplicateNames(true))}, nil // a struct has none to look for
 	case Parquet:
 		return parquetOf(out, named, text), nil
 	default:
@@ -57,7 +57,7 @@ func newSink(out io.Writer, f Format, named bool, text ids.Text) (sink, error) {
 // bufferSize is the size of the output buffer.
 const bufferSize = 256 << 10
 
-// lines is the sink for line-based formats.
+// lines is the sink for CSV.
 type lines struct {
 	out    *bufio.Writer
 	header string // cleared once it has been written
@@ -115,13 +115,12 @@ func csvID(b []byte, id int64, text string) []byte {
 	return append(append(b, strings.ReplaceAll(text, `"`, `""`)...), '"')
 }
 
-// jsonID appends an id as the contents of a JSON string, without the surrounding quotes.
-// Text ids contain no control characters, so only backslashes and quotes need escaping.
-func jsonID(b []byte, id int64, text string) []byte {
+// textOf returns a text id, or else the digits of an integer one.
+func textOf(id int64, text string) string {
 	if text == "" {
-		return strconv.AppendInt(b, id, 10)
+		return strconv.FormatInt(id, 10)
 	}
-	return append(b, strings.ReplaceAll(strings.ReplaceAll(text, `\`, `\\`), `"`, `\"`)...)
+	return text
 }
 
 func csvLine(b []byte, r *row) []byte {
@@ -144,28 +143,43 @@ func csvRest(b []byte, r *row) []byte {
 	return append(b, '\n')
 }
 
-// jsonLine appends a row as a line of JSON. Ids are strings, because JavaScript rounds large 64-bit integers.
-func jsonLine(b []byte, r *row) []byte {
-	b = append(b, `{"user_id":"`...)
-	return jsonRest(jsonID(b, int64(r.edge.User), r.user), r)
+// jsonRow is a line of JSON. Ids are strings, because JavaScript rounds large 64-bit integers.
+type jsonRow struct {
+	UserID    string     `json:"user_id,omitzero"`
+	Pseudonym string     `json:"pseudonym,omitzero"`
+	ItemType  string     `json:"item_type"`
+	ItemID    string     `json:"item_id"`
+	LikedAt   *time.Time `json:"liked_at"`
+	Counter   string     `json:"counter"`
 }
 
-func jsonNamedLine(b []byte, r *row) []byte {
-	b = append(b, `{"pseudonym":"`...)
-	return jsonRest(append(b, r.name[:]...), r)
+// jsonLines is the sink for JSON Lines.
+type jsonLines struct {
+	out  *bufio.Writer
+	json *jsontext.Encoder
 }
 
-func jsonRest(b []byte, r *row) []byte {
-	b = append(b, `","item_type":"`...)
-	b = append(b, r.itemType...)
-	b = append(b, `","item_id":"`...)
-	b = jsonID(b, int64(r.edge.Item.ID), r.item)
-	if r.likedAt.IsZero() {
-		b = append(b, `","liked_at":null`...)
-	} else {
-		b = append(appendTime(append(b, `","liked_at":"`...), r.likedAt), '"')
+func (l jsonLines) add(rows []row) error {
+	var line jsonRow
+	var likedAt time.Time
+	for i := range rows {
+		r := &rows[i]
+		line = jsonRow{ItemType: r.itemType, ItemID: textOf(int64(r.edge.Item.ID), r.item), Counter: r.counter}
+		if r.edge.User == 0 {
+			line.Pseudonym = string(r.name[:])
+		} else {
+			line.UserID = textOf(int64(r.edge.User), r.user)
+		}
+		if !r.likedAt.IsZero() {
+			likedAt = r.likedAt.UTC().Truncate(time.Microsecond)
+			line.LikedAt = &likedAt
+		}
+
+		if err := json.MarshalEncode(l.json, &line); err != nil {
+			return err
+		}
 	}
-	b = append(b, `,"counter":"`...)
-	b = append(b, r.counter...)
-	return append(b, "\"}\n"...)
+	return nil
 }
+
+func (l jsonLines) close() error { return l.out.Flush() }
