@@ -5,9 +5,10 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync"
 	"time"
+
+	"likectl/pkg/atomicfile"
 )
 
 // File is the registry of an embedded service, which has only one process. It keeps the migration record in a
@@ -44,31 +45,11 @@ func (f *File) SaveMigration(_ context.Context, version int64, text []byte, _ []
 	if old, err := Parse(f.text); err != nil || old.Version >= version {
 		return false, err
 	}
-	if err := replace(f.path, text); err != nil {
+	if err := atomicfile.Write(f.path, text, 0o600); err != nil {
 		return false, err
 	}
 	f.text = text
 	return true, nil
-}
-
-// replace gives a file new contents, atomically and durably.
-func replace(path string, text []byte) error {
-	next, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = next.Write(text)
-	if err := errors.Join(err, next.Sync(), next.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(next.Name(), path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // Heartbeat implements [Registry].

@@ -2,6 +2,7 @@
 package result
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"likectl/pkg/atomicfile"
 	"likectl/pkg/bounded"
 )
 
@@ -162,33 +164,20 @@ func CheckPath(path string) error {
 }
 
 // Write atomically stores runs in a file, one JSON line each.
-func Write(path string, runs ...Run) (err error) {
+func Write(path string, runs ...Run) error {
 	if err := CheckPath(path); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, ignoreMissing(os.Remove(f.Name()))) }()
-	e := json.NewEncoder(f)
+
+	var text bytes.Buffer
+	lines := json.NewEncoder(&text)
 	for i := range runs {
 		runs[i].Format = Format
-		if err := e.Encode(&runs[i]); err != nil {
-			return errors.Join(err, f.Close())
+		if err := lines.Encode(&runs[i]); err != nil {
+			return err
 		}
 	}
-	if err := errors.Join(f.Chmod(0o644), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
-}
-
-func ignoreMissing(err error) error {
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	return err
+	return atomicfile.Write(path, text.Bytes(), 0o644)
 }
 
 // Read returns the runs in a file.

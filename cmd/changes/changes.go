@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/atomicfile"
 	"likectl/pkg/bounded"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
@@ -108,8 +108,5 @@ func (o *options) advance(cursor string) error {
 	if o.cursorFile == "" {
 		return nil
 	}
-	if err := os.WriteFile(o.cursorFile+".tmp", []byte(cursor+"\n"), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(o.cursorFile+".tmp", o.cursorFile)
+	return atomicfile.Write(o.cursorFile, []byte(cursor+"\n"), 0o600)
 }

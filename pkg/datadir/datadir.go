@@ -93,14 +93,5 @@ func create(path string) (string, error) {
 	return abs, nil
 }
 
-// syncDir makes the entries of a folder survive a power failure.
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
-
 // exists reports whether err means that a file already exists.
 func exists(err error) bool { return errors.Is(err, fs.ErrExist) }

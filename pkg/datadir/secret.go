@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"likectl/pkg/atomicfile"
 	"likectl/pkg/internal/secretfile"
 	"likectl/pkg/internal/secretfile/secretenv"
 )
@@ -154,5 +155,5 @@ func createSecret(path string) (err error) {
 	if err := os.Link(tmp.Name(), path); err != nil && !exists(err) {
 		return err
 	}
-	return syncDir(dir)
+	return atomicfile.SyncFolder(dir)
 }

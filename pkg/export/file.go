@@ -90,7 +90,7 @@ func (f *File) Commit() error {
 	if err != nil {
 		return fmt.Errorf("complete %s: %w", f.path, errors.Join(err, os.Remove(f.file.Name())))
 	}
-	return syncDir(filepath.Dir(f.path))
+	return atomicfile.SyncFolder(filepath.Dir(f.path))
 }
 
 // Discard closes the output and removes the temporary file.
@@ -100,13 +100,4 @@ func (f *File) Discard() error {
 		return err
 	}
 	return errors.Join(err, os.Remove(f.file.Name()))
-}
-
-// syncDir makes the entries of a folder survive a power failure.
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

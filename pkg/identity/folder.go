@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"likectl/pkg/atomicfile"
 	"likectl/pkg/datadir"
 	"likectl/pkg/usage"
 )
@@ -56,15 +57,11 @@ func (s Served) Record(folder string) error {
 	if last, err := LastServed(folder); err == nil && last == s {
 		return nil
 	}
-	f, err := os.CreateTemp(folder, "store.new-*")
+	text, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
-	err = errors.Join(json.NewEncoder(f).Encode(s), f.Sync(), f.Close())
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return os.Rename(f.Name(), RecordIn(folder))
+	return atomicfile.Write(RecordIn(folder), append(text, '\n'), 0o600)
 }
 
 // CheckSecret fails if a folder was served with LIKECTL_SECRET, and this process would fall back to another secret.

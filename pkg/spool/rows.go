@@ -159,12 +159,3 @@ func makeFolder(dir string) (changed []string, err error) {
 	}
 	return changed, os.MkdirAll(dir, 0o700)
 }
-
-// syncFolder fsyncs a directory, so that files created in it survive a power failure.
-func syncFolder(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}

@@ -28,6 +28,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/atomicfile"
 	"likectl/pkg/batch"
 	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
@@ -164,7 +165,7 @@ func (s *Spool) open(ctx context.Context, made []string) (err error) {
 	}
 	// Without syncing the folders, a power failure could lose the whole file.
 	for _, folder := range made {
-		if err := syncFolder(folder); err != nil {
+		if err := atomicfile.SyncFolder(folder); err != nil {
 			return likes.Errorf(likes.ErrUnavailable, "sync its folder: %w", err)
 		}
 	}
