@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"likectl/benchmarks/workload"
 )
 
@@ -60,7 +62,7 @@ func (r *Run) Headline(name string) string {
 	if r.Failed() == 0 {
 		return text + ", and none failed"
 	}
-	return fmt.Sprintf("%s, and %s failed", text, group(r.Failed()))
+	return fmt.Sprintf("%s, and %s failed", text, humanize.Comma(r.Failed()))
 }
 
 // Table returns a header, and a row for each kind of request.
@@ -69,7 +71,7 @@ func (r *Run) Table() [][]string {
 	rows = append(rows, []string{"Request", "Per s", "OK", "Failed", "P50 ms", "P90 ms", "P99 ms", "P99.9 ms", "Max ms"})
 	for _, k := range r.Kinds {
 		row := make([]string, 0, len(rows[0]))
-		row = append(row, k.Name, Rate(k.Rate), group(k.OK), group(k.Failed()))
+		row = append(row, k.Name, Rate(k.Rate), humanize.Comma(k.OK), humanize.Comma(k.Failed()))
 		for _, ms := range []float64{k.Latency.P50, k.Latency.P90, k.Latency.P99, k.Latency.P999, k.Latency.Max} {
 			cell := missing
 			if k.OK > 0 {
@@ -131,7 +133,7 @@ func (r *Run) Counts() string {
 	case c == nil:
 		return "not checked"
 	case c.Different > 0:
-		return fmt.Sprintf("%s of %s differed from the likes or views", group(c.Different), counted(c.Counters, "count"))
+		return fmt.Sprintf("%s of %s differed from the likes or views", humanize.Comma(c.Different), counted(c.Counters, "count"))
 	case c.Counters == 0:
 		return "none to check, because none was changed"
 	default:
@@ -189,7 +191,7 @@ func (r *Run) busy() string {
 func (r *Run) failures() (failures []string) {
 	for _, k := range r.Kinds {
 		for _, fault := range slices.Sorted(maps.Keys(k.Errors)) {
-			failures = append(failures, fmt.Sprintf("%s of %s %s got %s", group(k.Errors[fault]), group(k.Sent), workload.Noun(k.Name), describeFault(fault)))
+			failures = append(failures, fmt.Sprintf("%s of %s %s got %s", humanize.Comma(k.Errors[fault]), humanize.Comma(k.Sent), workload.Noun(k.Name), describeFault(fault)))
 		}
 	}
 	return failures

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/workload"
 )
@@ -196,7 +198,7 @@ func (s Search) Table() [][]string {
 		for i, l := range latencies {
 			shown[i] = l.Shown(r)
 		}
-		rows = append(rows, slices.Concat([]string{Rate(r.Wanted), Rate(r.Achieved)}, shown, []string{group(r.Failed()), r.Outcome()}))
+		rows = append(rows, slices.Concat([]string{Rate(r.Wanted), Rate(r.Achieved)}, shown, []string{humanize.Comma(r.Failed()), r.Outcome()}))
 	}
 	return rows
 }

@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/dustin/go-humanize"
 )
 
 const (
@@ -76,7 +78,7 @@ func tableLines(rows [][]string) string {
 func Number(v float64) string {
 	switch {
 	case v >= 99.95:
-		return group(int64(math.Round(v)))
+		return humanize.Comma(int64(math.Round(v)))
 	case v >= 9.995:
 		return fmt.Sprintf("%.1f", v)
 	default:
@@ -89,7 +91,7 @@ func Rate(v float64) string {
 	if v < 10 {
 		return fmt.Sprintf("%.2g", v)
 	}
-	return group(int64(math.Round(v)))
+	return humanize.Comma(int64(math.Round(v)))
 }
 
 // counted formats a number with its noun.
@@ -97,7 +99,7 @@ func counted(n int64, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	return group(n) + " " + noun + "s"
+	return humanize.Comma(n) + " " + noun + "s"
 }
 
 // list joins words as in "a, b and c".
@@ -107,13 +109,4 @@ func list(words []string) string {
 		return strings.Join(words, "")
 	}
 	return strings.Join(words[:last], ", ") + " and " + words[last]
-}
-
-// group writes a number with commas between thousands.
-func group(n int64) string {
-	s := fmt.Sprint(n)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"likectl/benchmarks/capacity"
@@ -136,7 +137,7 @@ func ownCosts(files []string) (*capacity.Measured, error) {
 type quantity float64
 
 func (q *quantity) Type() string   { return "NUMBER" }
-func (q *quantity) String() string { return scaled(float64(*q), "", "K", "M", "G", "T") }
+func (q *quantity) String() string { return strings.Replace(short(float64(*q)), "B", "G", 1) }
 
 func (q *quantity) Set(text string) error {
 	exponents := strings.NewReplacer(" ", "", "GB", "e9", "TB", "e12", "K", "e3", "M", "e6", "B", "e9", "G", "e9", "T", "e12")
@@ -148,19 +149,18 @@ func (q *quantity) Set(text string) error {
 	return nil
 }
 
-func short(n float64) string { return scaled(n, "", "K", "M", "B", "T") }
+// short formats a number with the suffixes that the flags take.
+func short(n float64) string {
+	value, prefix := humanize.ComputeSI(n)
+	if n < 1 {
+		value, prefix = n, ""
+	}
+	return humanize.Ftoa(math.Round(value*10)/10) + strings.NewReplacer("k", "K", "G", "B").Replace(prefix)
+}
 
 func size(bytes float64) string {
 	if bytes == 0 {
 		return "-"
 	}
-	return scaled(bytes, " B", " kB", " MB", " GB", " TB", " PB")
-}
-
-// scaled formats n with the largest unit that fits. Each unit is 1000 times the previous one.
-func scaled(n float64, units ...string) string {
-	for n >= 999.95 && len(units) > 1 {
-		n, units = n/1000, units[1:]
-	}
-	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', 1, 64), ".0") + units[0]
+	return humanize.Bytes(uint64(bytes))
 }

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/likes"
@@ -134,7 +136,7 @@ func printList(w io.Writer, o Options, l list) error {
 	for _, r := range l.Databases {
 		cells := []string{strconv.Itoa(r.Database), r.Place, cmp.Or(short(r.Slots), "none"), strconv.Itoa(r.Number)}
 		if !o.Fast {
-			cells = append(cells, strconv.FormatInt(*r.Counters, 10), strconv.FormatInt(*r.Edges, 10), formatBytes(*r.Bytes))
+			cells = append(cells, strconv.FormatInt(*r.Counters, 10), strconv.FormatInt(*r.Edges, 10), humanize.IBytes(uint64(max(*r.Bytes, 0))))
 		}
 		table = append(table, cells)
 	}
@@ -156,18 +158,6 @@ func printList(w io.Writer, o Options, l list) error {
 func short(list string) string {
 	set, _ := shard.ParseSet(list) // parsing fails only for an empty list
 	return set.Short()
-}
-
-// formatBytes formats a byte count.
-func formatBytes(n int64) string {
-	switch {
-	case n >= 10<<30:
-		return fmt.Sprintf("%d GiB", n>>30)
-	case n >= 10<<20:
-		return fmt.Sprintf("%d MiB", n>>20)
-	default:
-		return fmt.Sprintf("%d KiB", (n+1<<10-1)>>10)
-	}
 }
 
 // planned describes one move of slots in the output of a dry run.
@@ -265,7 +255,7 @@ func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, 
 	for _, p := range all {
 		table = append(table, []string{
 			short(p.Slots), strconv.Itoa(p.Source), strconv.Itoa(p.Target),
-			strconv.FormatInt(p.Counters, 10), strconv.FormatInt(p.Edges, 10), formatBytes(p.Bytes),
+			strconv.FormatInt(p.Counters, 10), strconv.FormatInt(p.Edges, 10), humanize.IBytes(uint64(max(p.Bytes, 0))),
 		})
 	}
 	return cli.PrintTable(w, table)
