@@ -3,10 +3,11 @@ package cli
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"likectl/pkg/config"
 )
 
 // Days is the value of a flag: a duration that may be given in days.
@@ -23,20 +24,14 @@ func (d *Days) String() string {
 	return strconv.FormatInt(int64(time.Duration(*d)/day), 10) + "d"
 }
 
-// Set parses a number of days, such as 30d, or a Go duration.
+// Set parses a duration as the configuration does.
 func (d *Days) Set(text string) error {
-	const most = 100_000 // this many days still fit in a time.Duration
-	if whole, ok := strings.CutSuffix(text, "d"); ok {
-		n, err := strconv.Atoi(whole)
-		if err != nil || n < 0 || n > most {
-			return fmt.Errorf("%q: want days such as 30d, or hours such as 12h", text)
-		}
-		*d = Days(time.Duration(n) * 24 * time.Hour)
-		return nil
+	t, err := config.ParseDuration(text)
+	if err != nil {
+		return fmt.Errorf("%q: want days such as 30d, or hours such as 12h", text)
 	}
-	t, err := time.ParseDuration(text)
 	*d = Days(t)
-	return err
+	return nil
 }
 
 // Type returns the placeholder for the flag's value in help texts.

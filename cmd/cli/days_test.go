@@ -16,7 +16,7 @@ func TestDays(t *testing.T) {
 		require.NoError(t, d.Set(d.String()))
 		require.Equal(t, again, d)
 	}
-	for _, text := range []string{"", "d", "-1d", "1.5d", "x", "30", "999999999d"} {
+	for _, text := range []string{"", "d", "-1d", "x", "30", "999999999d"} {
 		require.Error(t, d.Set(text), text)
 	}
 }

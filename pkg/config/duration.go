@@ -22,13 +22,18 @@ var units = map[string]time.Duration{
 	"w": 7 * 24 * time.Hour, "week": 7 * 24 * time.Hour,
 }
 
-// durations is a decoder hook that parses Go durations, and also forms such as "7d", "1d12h" and "30 seconds".
+// durations is a decoder hook for [ParseDuration].
 func durations(_, to reflect.Type, value any) (any, error) {
 	text, ok := value.(string)
 	if !ok || to != reflect.TypeFor[time.Duration]() {
 		return value, nil
 	}
-	text = strings.TrimSpace(text)
+	return ParseDuration(text)
+}
+
+// ParseDuration parses Go's durations, and also forms such as "7d", "1d12h" and "30 seconds".
+func ParseDuration(value string) (time.Duration, error) {
+	text := strings.TrimSpace(value)
 	if d, err := time.ParseDuration(text); err == nil || text == "" {
 		return d, err
 	}
@@ -36,7 +41,7 @@ func durations(_, to reflect.Type, value any) (any, error) {
 	for text != "" {
 		part := durationPart.FindStringSubmatch(text)
 		if part == nil || part[2] == "M" { // "M" is ambiguous: minutes or months
-			return nil, fmt.Errorf("%q is not a duration", value)
+			return 0, fmt.Errorf("%q is not a duration", value)
 		}
 		name := strings.ToLower(part[2])
 		unit, known := units[name]
@@ -45,7 +50,7 @@ func durations(_, to reflect.Type, value any) (any, error) {
 		}
 		n, _ := strconv.ParseFloat(part[1], 64)
 		if sum += n * float64(unit); !known || sum >= 1<<63 {
-			return nil, fmt.Errorf("%q is not a duration", value)
+			return 0, fmt.Errorf("%q is not a duration", value)
 		}
 		text = text[len(part[0]):]
 	}

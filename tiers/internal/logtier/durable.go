@@ -9,6 +9,7 @@ import (
 
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 )
@@ -115,11 +116,7 @@ func (s *Service) persist(ctx context.Context, c *call, tries int) {
 		if left == 0 || n+1 >= tries || ctx.Err() != nil {
 			return
 		}
-		timer := time.NewTimer(pause - rand.N(pause/2+1))
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if retry.Sleep(ctx, pause-rand.N(pause/2+1)) != nil {
 			return
 		}
 		pause *= 2
