@@ -45,8 +45,7 @@ type Observer interface {
 type Limits struct {
 	// MaxBody is the largest body in bytes.
 	MaxBody int64
-	// RequestTimeout starts once the body has been read. A request may get up to 1/64 more time, because requests that
-	// start close together share one deadline.
+	// RequestTimeout starts once the body has been read.
 	RequestTimeout time.Duration
 	// MinVersionWait is how long a read waits for the writes named in Like-Min-Version to become visible. It must not
 	// exceed RequestTimeout.
@@ -135,9 +134,8 @@ type API struct {
 	cfg         Config
 	contract    likes.Contract
 	mux         *http.ServeMux
-	exact       map[target]http.HandlerFunc // the routes without wildcards, which need no mux
-	entry       http.Handler                // the mux, wrapped for CORS if that is enabled
-	methods     []string                    // all methods that routes use
+	entry       http.Handler // the mux, wrapped for CORS if that is enabled
+	methods     []string     // all methods that routes use
 	zippers     zippers
 	ids         requestIDs
 	gates       *gates
@@ -162,9 +160,6 @@ const (
 	caller
 	service
 )
-
-// target is a request's method and path.
-type target struct{ method, path string }
 
 // route is one method of one path.
 type route struct {
@@ -210,7 +205,7 @@ func New(cfg Config) (*API, error) {
 	}
 	cfg.DeviceHeader = http.CanonicalHeaderKey(cfg.DeviceHeader)
 
-	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), exact: make(map[target]http.HandlerFunc), ids: newRequestIDs(), gates: gates}
+	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), ids: newRequestIDs(), gates: gates}
 	a.hub = newHub(a)
 	a.loader = page.New(page.Config{Service: cfg.Service, IDs: cfg.IDs, Guard: cfg.Guard, Records: cfg.Preload, Adjust: a.adjustCounts})
 	a.calls.New = func() any { return &call{api: a} }
@@ -277,11 +272,7 @@ func (a *API) register(routes []route) {
 	allow := map[string][]string{}
 	for _, r := range routes {
 		pattern := r.method + " " + r.path
-		serve := func(w http.ResponseWriter, req *http.Request) { a.serve(w, req, pattern, &r) }
-		a.mux.HandleFunc(pattern, serve)
-		if !strings.Contains(r.path, "{") {
-			a.exact[target{r.method, r.path}] = serve
-		}
+		a.mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) { a.serve(w, req, pattern, &r) })
 		allow[r.path] = append(allow[r.path], r.method)
 		if r.method == http.MethodGet {
 			allow[r.path] = append(allow[r.path], http.MethodHead)
@@ -349,10 +340,6 @@ func (a *API) dispatch(w http.ResponseWriter, r *http.Request) {
 			r.URL.Path, r.URL.RawPath = rest, strings.TrimPrefix(r.URL.RawPath, base)
 		}
 	}
-	if serve, ok := a.exact[target{r.Method, r.URL.Path}]; ok {
-		serve(w, r)
-		return
-	}
 	if p := r.URL.EscapedPath(); !strings.HasPrefix(p, "/") || path.Clean(p) != p {
 		a.notFound(w, r)
 		return
@@ -417,7 +404,7 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	}
 	defer a.gates.leave(rt)
 	// This timeout covers only the service call. ReadTimeout covers receiving the body.
-	ctx, cancel := withRequestTimeout(ctx, a.cfg.Limits.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.cfg.Limits.RequestTimeout)
 	defer cancel()
 	if c.names.text.Any() {
 		ctx = c.names.text.WithKnown(ctx, &c.names.known)

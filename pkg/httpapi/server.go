@@ -104,7 +104,7 @@ func NewServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*Server, err
 	}
 	ctx, cut := context.WithCancel(context.Background()) //nolint:forbidigo // root context of all requests; Shutdown cancels it
 	s := &Server{handler: h, log: log, cfg: cfg, cut: cut}
-	s.base = new(http.Request).WithContext(withSharedDeadlines(ctx))
+	s.base = new(http.Request).WithContext(ctx)
 	s.exchanges.New = func() any { return newExchange() }
 	s.fast = fasthttp.Server{
 		Handler: s.serve, ErrorHandler: s.refuse,

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
 	"net"
@@ -15,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/bubbletest"
 )
 
 // talk sends bytes on a new connection and returns the responses. It stops when the server closes the connection, or
@@ -257,36 +255,4 @@ func TestServer_StopsBeforeItServes(t *testing.T) {
 	require.NoError(t, s.Serve(l))
 	_, err = net.Dial("tcp", l.Addr().String())
 	require.Error(t, err)
-}
-
-func TestDeadlines_AreSharedForAWhile(t *testing.T) {
-	bubbletest.Run(t, func(t *testing.T) {
-		parent, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		shared := withSharedDeadlines(parent)
-		const timeout = 640 * time.Millisecond
-		first, _ := withRequestTimeout(shared, timeout)
-		second, _ := withRequestTimeout(shared, timeout)
-		require.Same(t, first, second)
-		at, ok := first.Deadline()
-		require.True(t, ok)
-		require.GreaterOrEqual(t, time.Until(at), timeout-timeout/10)
-		require.LessOrEqual(t, time.Until(at), timeout+timeout/slots)
-		require.Eventually(t, func() bool {
-			next, _ := withRequestTimeout(shared, timeout)
-			return next != first
-		}, time.Second, time.Millisecond, "a later request has more time")
-		<-first.Done()
-		require.ErrorIs(t, first.Err(), context.DeadlineExceeded)
-		last, _ := withRequestTimeout(shared, timeout)
-		cancel()
-		<-last.Done()
-		require.ErrorIs(t, last.Err(), context.Canceled)
-		type traced struct{}
-		for _, ctx := range []context.Context{t.Context(), context.WithValue(withSharedDeadlines(t.Context()), traced{}, true)} {
-			own, stop := withRequestTimeout(ctx, timeout)
-			stop()
-			require.ErrorIs(t, own.Err(), context.Canceled, "nothing of it is left")
-		}
-	})
 }
