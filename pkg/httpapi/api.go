@@ -208,16 +208,16 @@ func New(cfg Config) (*API, error) {
 	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), ids: newRequestIDs(), gates: gates}
 	a.hub = newHub(a)
 	a.loader = page.New(page.Config{Service: cfg.Service, IDs: cfg.IDs, Guard: cfg.Guard, Records: cfg.Preload, Adjust: a.adjustCounts})
-	a.calls.New = func() any { return &call{api: a} }
+	a.calls.New = func() any { return &call{api: a, json: new(decoder)} }
 
 	routes := []route{
-		{"POST", "/v1/like", mutating, caller, jsonBody, a.mutate(likes.Likes, likes.Set)},
-		{"DELETE", "/v1/like", mutating, caller, bodyOrQuery, a.mutate(likes.Likes, likes.Clear)},
-		{"POST", "/v1/save", mutating, caller, jsonBody, a.mutate(likes.Saves, likes.Set)},
-		{"DELETE", "/v1/save", mutating, caller, bodyOrQuery, a.mutate(likes.Saves, likes.Clear)},
-		{"POST", "/v1/view", mutating, anyone, beacon, a.tally(likes.Views)},
+		{"POST", "/v1/like", mutating, caller, jsonBody, a.mutate(likeShape, likes.Likes, likes.Set)},
+		{"DELETE", "/v1/like", mutating, caller, bodyOrQuery, a.mutate(likeShape, likes.Likes, likes.Clear)},
+		{"POST", "/v1/save", mutating, caller, jsonBody, a.mutate(saveShape, likes.Saves, likes.Set)},
+		{"DELETE", "/v1/save", mutating, caller, bodyOrQuery, a.mutate(saveShape, likes.Saves, likes.Clear)},
+		{"POST", "/v1/view", mutating, anyone, beacon, a.tally(viewShape, likes.Views)},
 		{"POST", "/v1/views", mutating, anyone, beacon, a.views},
-		{"POST", "/v1/share", mutating, caller, jsonBody, a.tally(likes.Shares)},
+		{"POST", "/v1/share", mutating, caller, jsonBody, a.tally(shareShape, likes.Shares)},
 		{"GET", "/v1/count", readOnly, anyone, noBody, a.count},
 		{"GET", "/v1/counts", readOnly, anyone, noBody, a.counts(false)},
 		{"POST", "/v1/counts", readOnly, anyone, jsonBody, a.counts(false)},

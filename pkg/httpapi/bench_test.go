@@ -125,7 +125,7 @@ func BenchmarkDecode(b *testing.B) {
 	b.SetBytes(int64(len(body)))
 	b.ReportAllocs()
 	for b.Loop() {
-		d := decoder{b: body, types: &types}
+		d := decoderOf(body)
 		if _, err := d.batch(0); err != nil {
 			b.Fatal(err)
 		}

@@ -1,59 +1,181 @@
 package httpapi
 
 import (
+	"bytes"
+	"cmp"
+	"slices"
+
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
-// entry is a JSON object that refers to an item: the body of a like, an item of
-// a counts request, or an operation of a batch. Missing fields are zero.
-type entry struct {
-	user    likes.UserID
-	item    likes.Item
-	op      likes.Op
-	counter likes.Counter
-	event   likes.EventID
+// The shapes of the bodies, and of the entries of their lists.
+var (
+	itemMembers = []string{"item_id", "item_type"}
+
+	itemShape   = shape{required: itemMembers}
+	saveShape   = shape{itemMembers, []string{"user_id"}}
+	likeShape   = shape{itemMembers, []string{"user_id", "counter"}}
+	shareShape  = shape{itemMembers, []string{"user_id", "event_id"}}
+	viewShape   = shape{itemMembers, []string{"user_id", "counter", "event_id"}}
+	viewsShape  = shape{[]string{"items"}, []string{"user_id", "counter", "event_id"}}
+	countsShape = shape{[]string{"items"}, []string{"user_id", "counter_types"}}
+	hasShape    = shape{[]string{"item_type", "item_ids"}, []string{"user_id", "counter"}}
+	batchShape  = shape{required: []string{"ops"}}
+	opShape     = shape{[]string{"item_id", "item_type", "user_id", "action"}, []string{"counter"}}
+)
+
+// maxCounterTypes is the maximum number of names in the counter_types parameter. It leaves room for all
+// counters and groups that a service can have.
+const maxCounterTypes = 128
+
+// params holds the members of a body or of a list's entry, or the same parameters of a query. Missing ones are zero.
+type params struct {
+	user     likes.UserID
+	item     likes.Item
+	items    []likes.Item
+	op       likes.Op
+	counter  likes.Counter
+	counters []likes.Counter
+	event    likes.EventID
 }
 
-// entry parses a JSON object that refers to an item. The object must have all required members, and only
-// allowed members.
-func (d *decoder) entry(allowed, required fields) (e entry, err error) {
-	if err := d.open(); err != nil {
-		return e, err
-	}
-	var seen fields
-	for {
-		f, err := d.next(&seen, allowed)
-		if err != nil {
-			return e, err
+// params reads an object of one of the shapes above, except for a batch.
+func (d *decoder) params(s shape) (p params, err error) {
+	ofEvents := slices.Contains(s.optional, "event_id")
+	err = d.object(s, func(member string) (err error) {
+		switch member {
+		case "item_id":
+			p.item.ID, err = d.itemID()
+		case "item_type":
+			p.item.Type, err = d.itemType()
+		case "user_id":
+			p.user, err = d.user()
+		case "action":
+			p.op, err = d.action()
+		case "counter":
+			p.counter, err = d.counter(ofEvents)
+		case "event_id":
+			p.event, err = d.event()
+		case "items":
+			p.items, err = d.items(ofEvents)
+		case "item_ids":
+			p.items, err = d.itemIDs()
+		case "counter_types":
+			p.counters, err = d.counterTypes()
 		}
-		var id int64
-		switch f {
-		case fItemID:
-			id, err = d.id(ids.Items)
-			e.item.ID = likes.ItemID(id)
-		case fItemType:
-			e.item.Type, err = d.itemType()
-		case fUserID:
-			id, err = d.id(ids.Users)
-			e.user = likes.UserID(id)
-		case fAction:
-			e.op, err = d.action()
-		case fCounter:
-			if allowed&fEventID != 0 {
-				e.counter, err = d.counter(counters.parseView)
+		return err
+	})
+
+	// The entries of item_ids share item_type.
+	for i := range p.items {
+		p.items[i].Type = cmp.Or(p.items[i].Type, p.item.Type)
+	}
+	return p, err
+}
+
+// batch reads the body of POST /v1/likes:batch.
+func (d *decoder) batch(after likes.Clock) (ms []likes.Mutation, err error) {
+	err = d.object(batchShape, func(string) error {
+		return d.list(likes.MaxApply, func() error {
+			p, err := d.params(opShape)
+			edge := likes.Edge{Counter: cmp.Or(p.counter, likes.Likes), Item: p.item, User: p.user}
+			ms = append(ms, likes.Mutation{Op: p.op, Edge: edge, After: after})
+			return err
+		})
+	})
+	return ms, err
+}
+
+func (d *decoder) items(ofEvents bool) ([]likes.Item, error) {
+	limit := likes.MaxRead
+	if ofEvents {
+		limit = maxViews
+	}
+
+	const shortest = len(`{"item_id":1,"item_type":"a"},`)
+	items := make([]likes.Item, 0, min(len(d.json.UnreadBuffer())/shortest+1, limit))
+	err := d.list(limit, func() error {
+		var item likes.Item
+		err := d.object(itemShape, func(member string) (err error) {
+			if member == "item_id" {
+				item.ID, err = d.itemIDInPage()
 			} else {
-				e.counter, err = d.counter(counters.parseSet)
+				item.Type, err = d.itemType()
 			}
-		case fEventID:
-			e.event, err = d.event()
-		case 0:
-			return e, d.require(seen, required)
-		}
+			return err
+		})
+		items = append(items, item)
+		return err
+	})
+	return items, err
+}
+
+func (d *decoder) itemIDs() (items []likes.Item, err error) {
+	err = d.list(likes.MaxRead, func() error {
+		id, err := d.itemIDInPage()
+		items = append(items, likes.Item{ID: id})
+		return err
+	})
+	return items, err
+}
+
+func (d *decoder) counterTypes() (all []likes.Counter, err error) {
+	err = d.list(maxCounterTypes, func() error {
+		name, err := d.text("a counter in quotes")
 		if err != nil {
-			return e, err
+			return err
 		}
+		all, err = d.counters.expand(all, name)
+		return d.check(err)
+	})
+	return all, err
+}
+
+// idText reads an id as a string or as plain digits. A sign, fraction or exponent is rejected, never rounded.
+func (d *decoder) idText() ([]byte, error) {
+	const want = "an id in quotes or plain digits"
+	if d.json.PeekKind() != '0' {
+		return d.text(want)
 	}
+	number, err := d.value(want, '0')
+	if err != nil {
+		return nil, err
+	}
+	if bytes.ContainsAny(number, "-.eE") {
+		return nil, d.fail("want an integer in plain digits, found %s", clip(number))
+	}
+	_, err = likes.ParseID(number) // a client may have rounded a larger number
+	return number, d.check(err)
+}
+
+// id reads an integer id, or returns the handle of a text id.
+func (d *decoder) id(kind ids.Kind, parseText func(string) (int64, error)) (id int64, err error) {
+	text, err := d.idText()
+	if err != nil {
+		return 0, err
+	}
+	if d.names.isText(kind) {
+		id, err = parseText(string(text))
+	} else {
+		id, err = ids.ParseInteger(kind, text)
+	}
+	return id, d.check(err)
+}
+
+func (d *decoder) user() (likes.UserID, error) {
+	id, err := d.id(ids.Users, func(text string) (int64, error) { return d.names.parse(ids.Users, text) })
+	return likes.UserID(id), err
+}
+
+func (d *decoder) itemID() (likes.ItemID, error) {
+	id, err := d.id(ids.Items, func(text string) (int64, error) { return d.names.parse(ids.Items, text) })
+	return likes.ItemID(id), err
+}
+
+func (d *decoder) itemIDInPage() (likes.ItemID, error) {
+	id, err := d.id(ids.Items, d.names.parseInPage)
+	return likes.ItemID(id), err
 }
 
 func (d *decoder) itemType() (likes.ItemType, error) {
@@ -69,30 +191,22 @@ func (d *decoder) itemType() (likes.ItemType, error) {
 }
 
 func (d *decoder) action() (likes.Op, error) {
-	name, err := d.text("an action in quotes")
-	if err != nil {
-		return 0, err
-	}
-	switch string(name) {
-	case "like":
-		return likes.Set, nil
-	case "unlike":
-		return likes.Clear, nil
-	default:
-		return 0, d.fail("%q is unknown, want like or unlike", clip(name))
-	}
+	i, err := d.word("like", "unlike")
+	return [...]likes.Op{likes.Set, likes.Clear}[i], err
 }
 
-func (d *decoder) counter(parse func(counters, []byte) (likes.Counter, error)) (likes.Counter, error) {
-	name, err := d.anyText("a counter in quotes")
+// counter reads the name of a counter of events, or else of a set counter.
+func (d *decoder) counter(ofEvents bool) (c likes.Counter, err error) {
+	name, err := d.text("a counter in quotes")
 	if err != nil {
 		return 0, err
 	}
-	c, err := parse(d.counters, name)
-	if err != nil {
-		return 0, d.fail("%w", err)
+	if ofEvents {
+		c, err = d.counters.parseView(name)
+	} else {
+		c, err = d.counters.parseSet(name)
 	}
-	return c, nil
+	return c, d.check(err)
 }
 
 func (d *decoder) event() (likes.EventID, error) {
@@ -100,178 +214,6 @@ func (d *decoder) event() (likes.EventID, error) {
 	if err != nil {
 		return likes.EventID{}, err
 	}
-	e, err := likes.ParseEventID(text)
-	if err != nil {
-		return likes.EventID{}, d.fail("%w", err)
-	}
-	return e, nil
-}
-
-// counterField returns fCounter if the request body may override the route's default counter, and 0 otherwise.
-func counterField(own likes.Counter) fields {
-	if own == likes.Likes || own == likes.Views {
-		return fCounter
-	}
-	return 0
-}
-
-// tally reads the body of POST /v1/view and /v1/share.
-func (d *decoder) tally(more fields) (entry, error) {
-	e, err := d.entry(fItemID|fItemType|fUserID|fEventID|more, fItemID|fItemType)
-	if err != nil {
-		return e, err
-	}
-	return e, d.end()
-}
-
-// like reads the body of POST and DELETE /v1/like and /v1/save.
-func (d *decoder) like(more fields) (entry, error) {
-	e, err := d.entry(fItemID|fItemType|fUserID|more, fItemID|fItemType)
-	if err != nil {
-		return e, err
-	}
-	return e, d.end()
-}
-
-// countsBody is the body of POST /v1/counts.
-type countsBody struct {
-	items    []likes.Item
-	user     likes.UserID
-	counters []likes.Counter
-}
-
-func (d *decoder) counts() (body countsBody, err error) {
-	if err := d.open(); err != nil {
-		return body, err
-	}
-	var seen fields
-	for {
-		f, err := d.next(&seen, fItems|fCounterTypes|fUserID)
-		if err != nil {
-			return body, err
-		}
-		switch f {
-		case fItems:
-			body.items, err = d.items(likes.MaxRead)
-		case fCounterTypes:
-			err = d.each(maxCounterTypes, func() error {
-				name, err := d.anyText("a counter in quotes")
-				if err != nil {
-					return err
-				}
-				if body.counters, err = d.counters.expand(body.counters, name); err != nil {
-					return d.fail("%w", err)
-				}
-				return nil
-			})
-		case fUserID:
-			err = d.user(&body.user)
-		case 0:
-			if err := d.require(seen, fItems); err != nil {
-				return body, err
-			}
-			return body, d.end()
-		}
-		if err != nil {
-			return body, err
-		}
-	}
-}
-
-// items reads a list of up to limit items.
-func (d *decoder) items(limit int) ([]likes.Item, error) {
-	const shortest = len(`{"item_id":1,"item_type":"a"},`)
-	items := make([]likes.Item, 0, min(len(d.b)/shortest, limit))
-	err := d.each(limit, func() error {
-		e, err := d.entry(fItemID|fItemType, fItemID|fItemType)
-		items = append(items, e.item)
-		return err
-	})
-	return items, err
-}
-
-// maxCounterTypes is the maximum number of names in the counter_types parameter. It leaves room for all
-// counters and groups that a service can have.
-const maxCounterTypes = 128
-
-// hasBody is the body of POST /v1/has_liked.
-type hasBody struct {
-	items   []likes.Item
-	user    likes.UserID
-	counter likes.Counter
-}
-
-func (d *decoder) has() (body hasBody, err error) {
-	if err := d.open(); err != nil {
-		return body, err
-	}
-	var seen fields
-	var itemType likes.ItemType
-	for {
-		f, err := d.next(&seen, fItemIDs|fItemType|fUserID|fCounter)
-		if err != nil {
-			return body, err
-		}
-		var id int64
-		switch f {
-		case fItemIDs:
-			err = d.each(likes.MaxRead, func() error {
-				id, err := d.id(ids.Items)
-				body.items = append(body.items, likes.Item{ID: likes.ItemID(id)})
-				return err
-			})
-		case fItemType:
-			itemType, err = d.itemType()
-		case fUserID:
-			id, err = d.id(ids.Users)
-			body.user = likes.UserID(id)
-		case fCounter:
-			body.counter, err = d.counter(counters.parseSet)
-		case 0:
-			if err := d.require(seen, fItemIDs|fItemType); err != nil {
-				return body, err
-			}
-			for i := range body.items {
-				body.items[i].Type = itemType
-			}
-			return body, d.end()
-		}
-		if err != nil {
-			return body, err
-		}
-	}
-}
-
-// batch reads the body of POST /v1/likes:batch.
-func (d *decoder) batch(after likes.Clock) (ms []likes.Mutation, err error) {
-	if err := d.open(); err != nil {
-		return nil, err
-	}
-	var seen fields
-	for {
-		f, err := d.next(&seen, fOps)
-		if err != nil {
-			return nil, err
-		}
-		if f == 0 {
-			if err := d.require(seen, fOps); err != nil {
-				return nil, err
-			}
-			return ms, d.end()
-		}
-		err = d.each(likes.MaxApply, func() error {
-			const required = fItemID | fItemType | fUserID | fAction
-			e, err := d.entry(required|fCounter, required)
-			if e.counter == 0 {
-				e.counter = likes.Likes
-			}
-			ms = append(ms, likes.Mutation{
-				Op: e.op, Edge: likes.Edge{Counter: e.counter, Item: e.item, User: e.user}, After: after,
-			})
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
+	id, err := likes.ParseEventID(text)
+	return id, d.check(err)
 }

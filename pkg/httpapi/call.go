@@ -37,8 +37,9 @@ type call struct {
 	names names
 	found page.Page // the result of the last call of read
 
-	in  []byte // the request body
-	out []byte // the response body
+	json *decoder
+	in   []byte // the request body
+	out  []byte // the response body
 
 	taken   []limit.Decision // rate limit decisions, for the response headers
 	cleared []likes.Version  // of the reactions that a vote has replaced
@@ -94,13 +95,13 @@ func (c *call) begin(w http.ResponseWriter, r *http.Request, route string) {
 
 func (c *call) release() {
 	if cap(c.in) > maxPooled {
-		c.in = nil
+		c.in, c.json = nil, new(decoder)
 	}
 	if cap(c.out) > maxPooled {
 		c.out = nil
 	}
 	*c = call{
-		api: c.api, in: c.in[:0], out: c.out[:0], taken: c.taken[:0],
+		api: c.api, json: c.json, in: c.in[:0], out: c.out[:0], taken: c.taken[:0],
 		found: c.found.Reset(), names: c.names.reset(),
 	}
 	c.api.calls.Put(c)
@@ -141,8 +142,11 @@ func (c *call) identify(caller auth.Identity) {
 }
 
 // decoder returns a decoder of the body.
-func (c *call) decoder() decoder {
-	return decoder{b: c.in, types: &c.api.cfg.Types, names: &c.names, counters: c.api.cfg.Counters}
+func (c *call) decoder() *decoder {
+	d := c.json
+	d.types, d.names, d.counters = &c.api.cfg.Types, &c.names, c.api.cfg.Counters
+	d.begin(c.in)
+	return d
 }
 
 // actor returns the user that the request acts for. A user token acts for its own user. A service token must name a user.

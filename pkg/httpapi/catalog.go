@@ -17,8 +17,7 @@ import (
 
 // putItem answers PUT /v1/items.
 func (a *API) putItem(ctx context.Context, c *call) error {
-	d := c.decoder()
-	row, err := d.catalogRow(bulk.Items)
+	row, err := c.decoder().catalogRow(bulk.Items)
 	if err != nil {
 		return err
 	}
@@ -27,12 +26,8 @@ func (a *API) putItem(ctx context.Context, c *call) error {
 
 // deleteItem answers DELETE /v1/items.
 func (a *API) deleteItem(ctx context.Context, c *call) error {
-	d := c.decoder()
-	e, err := d.entry(fItemID|fItemType, fItemID|fItemType)
+	e, err := c.decoder().params(itemShape)
 	if err != nil {
-		return err
-	}
-	if err := d.end(); err != nil {
 		return err
 	}
 	return a.changeItem(ctx, c, store.ItemChange{Item: e.item, State: visibility.Deleted}, nil)
@@ -164,8 +159,7 @@ func countsName(hide bool) string {
 // relation returns the handler of PUT and DELETE on /v1/blocks and /v1/follows.
 func (a *API) relation(table bulk.Table, on bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
-		d := c.decoder()
-		row, err := d.catalogRow(table)
+		row, err := c.decoder().catalogRow(table)
 		if err == nil {
 			err = c.resolveRelation(ctx, on, &row.Item, &row.User, &row.Target)
 		}

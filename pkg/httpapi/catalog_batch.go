@@ -9,19 +9,6 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// catalogBatch reads the body of a batch route.
-func (d *decoder) catalogBatch(table bulk.Table) (bulk.Batch, error) {
-	b := bulk.Batch{Table: table}
-	err := d.members(fOps, fOps, func(fields) error {
-		return d.each(likes.MaxApply, func() error {
-			r, err := d.catalogRow(table)
-			b.Rows = append(b.Rows, r)
-			return err
-		})
-	})
-	return b, err
-}
-
 // catalogBatch returns the handler of a batch route. The route responds with 404 unless the catalog implements [bulk.Writer].
 func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error {
 	w, ok := a.cfg.Catalog.(bulk.Writer)
@@ -29,8 +16,7 @@ func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error 
 		return refuse(errRoute).serve
 	}
 	return func(ctx context.Context, c *call) error {
-		d := c.decoder()
-		b, err := d.catalogBatch(table)
+		b, err := c.decoder().catalogBatch(table)
 		if err != nil {
 			return err
 		}

@@ -1,152 +1,100 @@
 package httpapi
 
 import (
-	"bytes"
+	"slices"
 
-	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/visibility"
 )
 
-// members calls read for each member of a JSON object. Unless the object is in a list, nothing may follow it.
-func (d *decoder) members(allowed, required fields, read func(fields) error) error {
-	if err := d.open(); err != nil {
-		return err
+// catalogShapes has the shape of a row of each table.
+var catalogShapes = map[bulk.Table]shape{
+	bulk.Items:   {itemMembers, []string{"owner_id", "visibility", "state", "counts", "topic", "locked"}},
+	bulk.Blocks:  {[]string{"blocked_id"}, []string{"item_id", "item_type", "blocker_id"}},
+	bulk.Follows: {required: []string{"follower_id", "followee_id"}},
+}
+
+// catalogBatch reads the body of a batch route, in which a block or a follow may have an action.
+func (d *decoder) catalogBatch(table bulk.Table) (bulk.Batch, error) {
+	s := catalogShapes[table]
+	if table != bulk.Items {
+		s.optional = append(slices.Clip(s.optional), "action")
 	}
-	var seen fields
-	for {
-		f, err := d.next(&seen, allowed)
-		switch {
-		case err != nil:
+
+	b := bulk.Batch{Table: table}
+	err := d.object(batchShape, func(string) error {
+		return d.list(likes.MaxApply, func() error {
+			r, err := d.shapedRow(table, s)
+			b.Rows = append(b.Rows, r)
 			return err
-		case f == 0:
-			if err := d.require(seen, required); err != nil || d.list != 0 {
-				return err
-			}
-			return d.end()
-		}
-		if err := read(f); err != nil {
-			return err
-		}
-	}
-}
-
-// user parses a user id.
-func (d *decoder) user(to *likes.UserID) error {
-	id, err := d.id(ids.Users)
-	*to = likes.UserID(id)
-	return err
-}
-
-// catalogFields holds the JSON members that a row of each table may have.
-var catalogFields = map[bulk.Table]struct{ required, optional fields }{
-	bulk.Items:   {fItemID | fItemType, fOwnerID | fVisibility | fState | fCounts | fTopic | fLocked},
-	bulk.Blocks:  {fBlockedID, fBlockerID | fItemID | fItemType},
-	bulk.Follows: {fFollowerID | fFolloweeID, 0},
-}
-
-// catalogRow reads an item, a block or a follow. In a batch, a block or a follow may have an action.
-func (d *decoder) catalogRow(table bulk.Table) (r bulk.Row, err error) {
-	want := catalogFields[table]
-	if d.list != 0 && table != bulk.Items {
-		want.optional |= fAction
-	}
-
-	err = d.members(want.required|want.optional, want.required, func(f fields) (err error) {
-		var id int64
-		switch f {
-		case fItemID:
-			id, err = d.id(ids.Items)
-			r.Item.ID = likes.ItemID(id)
-		case fItemType:
-			r.Item.Type, err = d.itemType()
-		case fOwnerID, fBlockerID, fFollowerID:
-			err = d.user(&r.User)
-		case fBlockedID, fFolloweeID:
-			err = d.user(&r.Target)
-		case fVisibility:
-			err = word(d, "public, followers or private", &r.Level, visibility.Public, visibility.Followers, visibility.Private)
-		case fState:
-			err = word(d, "live, hidden or deleted", &r.State, visibility.Live, visibility.Hidden, visibility.Deleted)
-		case fCounts:
-			r.HideCounts = new(bool)
-			*r.HideCounts, err = d.either(countsName(false), countsName(true))
-		case fTopic:
-			var text []byte
-			text, err = d.anyText(`a text in quotes, or "" for none`)
-			r.Topic = new(string(text))
-		case fLocked:
-			r.Locked = new(bool)
-			*r.Locked, err = d.boolean()
-		case fAction:
-			r.Remove, err = d.either(table.Actions())
-		}
-		return err
+		})
 	})
+	return b, err
+}
 
+// catalogRow reads an item, a block or a follow.
+func (d *decoder) catalogRow(table bulk.Table) (bulk.Row, error) {
+	return d.shapedRow(table, catalogShapes[table])
+}
+
+func (d *decoder) shapedRow(table bulk.Table, s shape) (r bulk.Row, err error) {
+	err = d.object(s, func(member string) error { return d.catalogMember(table, member, &r) })
 	if err == nil && table == bulk.Blocks {
 		err = d.checkBlock(r)
 	}
 	if err != nil {
 		return r, err
 	}
-	if err := table.Check(r); err != nil {
-		return r, d.fail("%w", err)
+	return r, d.check(table.Check(r))
+}
+
+func (d *decoder) catalogMember(table bulk.Table, member string, r *bulk.Row) (err error) {
+	var word int
+	switch member {
+	case "item_id":
+		r.Item.ID, err = d.itemID()
+	case "item_type":
+		r.Item.Type, err = d.itemType()
+	case "owner_id", "blocker_id", "follower_id":
+		r.User, err = d.user()
+	case "blocked_id", "followee_id":
+		r.Target, err = d.user()
+	case "visibility":
+		word, err = d.word("public", "followers", "private")
+		r.Level = [...]visibility.Level{visibility.Public, visibility.Followers, visibility.Private}[word]
+	case "state":
+		word, err = d.word("live", "hidden", "deleted")
+		r.State = [...]visibility.State{visibility.Live, visibility.Hidden, visibility.Deleted}[word]
+	case "counts":
+		word, err = d.word(countsName(false), countsName(true))
+		r.HideCounts = new(word == 1)
+	case "action":
+		word, err = d.word(table.Actions())
+		r.Remove = word == 1
+	case "topic":
+		text, err := d.text(`a text in quotes, or "" for none`)
+		r.Topic = new(string(text))
+		return err
+	case "locked":
+		kind, err := d.expect("true or false without quotes", 't', 'f')
+		r.Locked = new(kind == 't')
+		return err
 	}
-	return r, nil
+	return err
 }
 
 // checkBlock checks that a block has either blocker_id, or both item_id and item_type.
 func (d *decoder) checkBlock(r bulk.Row) error {
 	switch hasItem := r.Item != (likes.Item{}); {
 	case r.User != 0 && hasItem:
-		d.field = fBlockerID
-		return d.fail("not allowed beside an item: want either")
+		return d.failMember("blocker_id", "not allowed beside an item: want either")
 	case r.User == 0 && !hasItem:
-		d.field = fBlockerID
-		return d.fail("missing, and so is an item: want either")
+		return d.failMember("blocker_id", "missing, and so is an item: want either")
 	case hasItem && r.Item.ID == 0:
-		return d.require(0, fItemID)
+		return d.failMember("item_id", "missing")
 	case hasItem && r.Item.Type == 0:
-		return d.require(0, fItemType)
+		return d.failMember("item_type", "missing")
 	}
 	return nil
-}
-
-// word parses a string from a fixed set.
-func word[T interface{ String() string }](d *decoder, want string, to *T, words ...T) error {
-	text, err := d.text(want + " in quotes")
-	if err != nil {
-		return err
-	}
-	for _, w := range words {
-		if w.String() == string(text) {
-			*to = w
-			return nil
-		}
-	}
-	return d.fail("%q is unknown, want %s", clip(text), want)
-}
-
-// boolean reads true or false.
-func (d *decoder) boolean() (bool, error) {
-	word := "false"
-	if d.peek() == 't' {
-		word = "true"
-	}
-	if !bytes.HasPrefix(d.b[d.i:], []byte(word)) {
-		return false, d.wrong("true or false without quotes")
-	}
-	d.i += len(word)
-	return word == "true", nil
-}
-
-// either reads one of two words, and reports whether it is the second.
-func (d *decoder) either(first, second string) (bool, error) {
-	text, err := d.text(first + " or " + second + " in quotes")
-	if err == nil && string(text) != first && string(text) != second {
-		err = d.fail("%q is unknown, want %s or %s", clip(text), first, second)
-	}
-	return string(text) == second, err
 }

@@ -117,8 +117,8 @@ func FuzzDecodeCatalog(f *testing.F) {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		for table := range catalogFields {
-			row, err := (&decoder{b: body, types: &types}).catalogRow(table)
+		for table := range catalogShapes {
+			row, err := decoderOf(body).catalogRow(table)
 			got := map[bulk.Table]any{bulk.Items: row.ItemChange(), bulk.Blocks: row.Block(), bulk.Follows: row.Follow()}[table]
 			if err != nil {
 				require.ErrorIs(t, err, likes.ErrInvalid)

@@ -1,259 +1,220 @@
 package httpapi
 
 import (
-	"encoding/json"
+	"bytes"
+	"errors"
 	"fmt"
-	"strconv"
+	"io"
+	"slices"
+	"strings"
 
-	"likectl/pkg/ids"
+	"github.com/go-json-experiment/json/jsontext"
+
 	"likectl/pkg/likes"
 )
 
-// decoder parses a request body, which is one JSON object. Each route fixes how deeply its objects are nested, so the
-// decoder needs no recursion or depth limit. It accepts a strict subset of JSON (RFC 8259):
-//
-//   - No duplicate members, unknown members or trailing data.
-//   - Strings are plain ASCII without escapes, except for text ids and counters.
-//   - Ids are strings or bare digits. A sign, fraction, exponent or leading
-//     zero is rejected, never rounded.
+// shape lists the members that a JSON object must have, and those that it may have.
+type shape struct{ required, optional []string }
+
+// decoder reads a request body, which is one JSON object without duplicate or unknown members. It follows the route's
+// shape, and so stops at the first value that is nested too deeply or exceeds a list's limit.
 //
 // Errors are ErrInvalid and name the entry and field: "items[3].item_id: …".
 type decoder struct {
-	b     []byte
-	i     int
-	types *likes.ItemTypes
-
+	types    *likes.ItemTypes
 	names    *names
 	counters counters
 
-	list  fields // the list being read, or 0 if there is none
-	index int
-	field fields // the member being read, or 0 if there is none
+	source bytes.Buffer
+	json   jsontext.Decoder
+	buf    []byte // the last string, unquoted
 }
 
-// fail returns an error that names the field being read.
-func (d *decoder) fail(format string, args ...any) error {
-	where := d.field.String()
-	if d.list != 0 {
-		where = d.list.String() + "[" + strconv.Itoa(d.index) + "]"
-		if d.field != 0 {
-			where += "." + d.field.String()
-		}
-	}
-	if where == "" {
-		where = "body"
-	}
-	return likes.Errorf(likes.ErrInvalid, "%s: %w", where, fmt.Errorf(format, args...))
+// begin starts on a body.
+func (d *decoder) begin(body []byte) {
+	d.source = *bytes.NewBuffer(body)
+	d.json.Reset(&d.source, jsontext.AllowDuplicateNames(true)) // object finds them for less
 }
 
-// wrong returns an error that quotes the unexpected input and names the
-// expected one.
-func (d *decoder) wrong(want string) error {
-	if d.i >= len(d.b) {
-		return d.fail("the JSON ends where %s should be", want)
-	}
-	return d.fail("want %s at byte %d, found %q", want, d.i, d.b[d.i])
-}
-
-// peek skips white space and returns the next byte, 0 at the end.
-func (d *decoder) peek() byte {
-	for d.i < len(d.b) {
-		switch c := d.b[d.i]; c {
-		case ' ', '\t', '\n', '\r':
-			d.i++
-		default:
-			return c
-		}
-	}
-	return 0
-}
-
-// expect skips white space and the one byte that must follow.
-func (d *decoder) expect(c byte, name string) error {
-	if d.peek() != c || d.i >= len(d.b) {
-		return d.wrong(name)
-	}
-	d.i++
-	return nil
-}
-
-// end checks that only white space follows the JSON object.
-func (d *decoder) end() error {
-	d.field = 0
-	if d.peek() != 0 || d.i < len(d.b) {
-		return d.fail("something follows the JSON object at byte %d", d.i)
-	}
-	return nil
-}
-
-// text reads a string.
-func (d *decoder) text(name string) ([]byte, error) {
-	if err := d.expect('"', name); err != nil {
-		return nil, err
-	}
-	rest := d.b[d.i:]
-	for n, c := range rest {
+// invalid returns an error about the value at a place in the body.
+func invalid(at jsontext.Pointer, problem error) error {
+	var where strings.Builder
+	for step := range at.Tokens() {
 		switch {
-		case c == '"':
-			d.i += n + 1
-			return rest[:n], nil
-		case c == '\\':
-			return nil, d.fail("escape sequence in a string at byte %d: none is needed here", d.i+n)
-		case c < ' ' || c > '~':
-			return nil, d.fail("a string has the byte %#x at %d: only plain ASCII is used here", c, d.i+n)
+		case strings.Trim(step, "0123456789") == "":
+			fmt.Fprintf(&where, "[%s]", clip([]byte(step)))
+		case where.Len() > 0:
+			where.WriteString("." + clip([]byte(step)))
+		default:
+			where.WriteString(clip([]byte(step)))
 		}
 	}
-	d.i = len(d.b)
-	return nil, d.wrong("the end of a string")
+	if where.Len() == 0 {
+		where.WriteString("body")
+	}
+	return likes.Errorf(likes.ErrInvalid, "%s: %w", where.String(), problem)
 }
 
-// id reads an id as a string or as bare digits.
-func (d *decoder) id(kind ids.Kind) (int64, error) {
-	if d.names.isText(kind) {
-		return d.textID(kind)
-	}
-	return d.integer(kind)
+// fail returns an error about the value that was read last.
+func (d *decoder) fail(format string, args ...any) error {
+	return invalid(d.json.StackPointer(), fmt.Errorf(format, args...))
 }
 
-// textID reads a text id. It accepts a JSON string, or an integer, whose digits become the text.
-func (d *decoder) textID(kind ids.Kind) (int64, error) {
-	if d.peek() != '"' {
-		n, err := d.integer(kind)
-		if err != nil {
-			return 0, err
-		}
-		return d.parsed(d.names.parse(kind, strconv.FormatInt(n, 10)))
+// check names the value that was read last in an error, if there is one.
+func (d *decoder) check(err error) error {
+	if err == nil {
+		return nil
 	}
-	text, err := d.anyText("an id in quotes")
+	return invalid(d.json.StackPointer(), err)
+}
+
+// malformed translates an error of the JSON syntax.
+func malformed(err error) error {
+	syntax, ok := errors.AsType[*jsontext.SyntacticError](err)
+	if !ok || errors.Is(err, io.ErrUnexpectedEOF) {
+		return invalid("", errors.New("the JSON ends too early"))
+	}
+	return invalid(syntax.JSONPointer, fmt.Errorf("%w, at byte %d", syntax.Err, syntax.ByteOffset))
+}
+
+// expect reads the next token, which must be of one of the kinds.
+func (d *decoder) expect(want string, kinds ...jsontext.Kind) (jsontext.Kind, error) {
+	token, err := d.json.ReadToken()
 	if err != nil {
-		return 0, err
+		return 0, malformed(err)
 	}
-	if d.list == fItems || d.list == fItemIDs {
-		return d.parsed(d.names.parseInPage(string(text)))
+	kind := token.Kind()
+	if !slices.Contains(kinds, kind) {
+		return 0, d.fail("want %s", want)
 	}
-	return d.parsed(d.names.parse(kind, string(text)))
+	return kind, nil
 }
 
-// anyText reads a string that may have escapes and any characters.
-func (d *decoder) anyText(name string) ([]byte, error) {
-	if err := d.expect('"', name); err != nil {
+// value reads a value of the given kind as it is written.
+func (d *decoder) value(want string, kind jsontext.Kind) (jsontext.Value, error) {
+	if d.json.PeekKind() != kind {
+		_, err := d.expect(want)
 		return nil, err
 	}
-	start, escaped := d.i-1, false
-	for ; d.i < len(d.b) && d.b[d.i] != '"'; d.i++ {
-		if d.b[d.i] == '\\' {
-			d.i, escaped = d.i+1, true
-		}
-	}
-	if d.i >= len(d.b) {
-		return nil, d.wrong("the end of a string")
-	}
-	d.i++
-	if !escaped {
-		return d.b[start+1 : d.i-1], nil
-	}
-	var text string
-	if err := json.Unmarshal(d.b[start:d.i], &text); err != nil {
-		return nil, d.fail("%w", err)
-	}
-	return []byte(text), nil
-}
-
-func (d *decoder) integer(kind ids.Kind) (int64, error) {
-	if c := d.peek(); c < '0' || c > '9' {
-		text, err := d.text("an id in quotes or plain digits")
-		if err != nil {
-			return 0, err
-		}
-		return d.parsed(ids.ParseInteger(kind, text))
-	}
-	start := d.i
-	for d.i < len(d.b) && d.b[d.i] >= '0' && d.b[d.i] <= '9' {
-		d.i++
-	}
-	if d.i < len(d.b) {
-		switch d.b[d.i] {
-		case '.', 'e', 'E', '+', '-':
-			return 0, d.fail("want an integer in plain digits, found a number with %q", d.b[d.i])
-		}
-	}
-	return d.parsed(likes.ParseID(d.b[start:d.i]))
-}
-
-func (d *decoder) parsed(n int64, err error) (int64, error) {
+	value, err := d.json.ReadValue()
 	if err != nil {
-		return 0, d.fail("%w", err)
+		return nil, malformed(err)
 	}
-	return n, nil
+	return value, nil
 }
 
-// next reads the name and colon of an object's next member, and returns that member. It returns 0 at the closing brace.
-func (d *decoder) next(seen *fields, allowed fields) (fields, error) {
-	d.field = 0
-	switch c := d.peek(); {
-	case c == '}':
-		d.i++
-		return 0, nil
-	case *seen != 0:
-		if err := d.expect(',', "a comma or the object's end"); err != nil {
-			return 0, err
-		}
-	}
-	key, err := d.text("a member's name in quotes")
+// text reads a string. The result is valid until the next call.
+func (d *decoder) text(want string) ([]byte, error) {
+	quoted, err := d.value(want, '"')
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	f := fieldOf(key)
-	switch {
-	case f&allowed == 0:
-		return 0, d.fail("member %q is unknown, want %s", clip(key), allowed)
-	case f&*seen != 0:
-		return 0, d.fail("member %q is given twice", key)
-	}
-	*seen |= f
-	d.field = f
-	return f, d.expect(':', "a colon")
+	d.buf, _ = jsontext.AppendUnquote(d.buf[:0], quoted) // the decoder has checked it
+	return d.buf, nil
 }
 
-// open reads the opening brace of an object.
-func (d *decoder) open() error { return d.expect('{', "a JSON object") }
-
-// require checks that an object had all required members.
-func (d *decoder) require(seen, required fields) error {
-	if missing := required &^ seen; missing != 0 {
-		d.field = missing & -missing
-		return d.fail("missing")
-	}
-	return nil
-}
-
-// each calls a function for each list entry. It rejects an empty list, and stops as soon as the list exceeds limit.
-func (d *decoder) each(limit int, read func() error) error {
-	if err := d.expect('[', "a list"); err != nil {
+// object calls read at the value of each member of an object. If the object is the whole body, nothing may follow it.
+func (d *decoder) object(s shape, read func(member string) error) error {
+	if _, err := d.expect("a JSON object", '{'); err != nil {
 		return err
 	}
-	name := d.field
-	defer func() { d.list, d.index = 0, 0 }()
-	for n := 0; ; n++ {
-		d.list, d.index, d.field = 0, 0, name
-		switch c := d.peek(); {
-		case c == ']' && n > 0:
-			d.i++
-			return nil
-		case c == ']':
-			return d.fail("empty, want 1 to %d entries", limit)
-		case n == limit:
-			return d.fail("more than %d entries", limit)
-		case n > 0:
-			if err := d.expect(',', "a comma or the list's end"); err != nil {
-				return err
+
+	seen := make([]string, 0, 16)
+	for d.json.PeekKind() != '}' {
+		name, err := d.text("a member's name in quotes")
+		if err != nil {
+			return err
+		}
+		member := s.find(name)
+		switch {
+		case member == "":
+			want := strings.Join(slices.Concat(s.required, s.optional), ", ")
+			return invalid(d.json.StackPointer().Parent(), fmt.Errorf("member %q is unknown, want %s", clip(name), want))
+		case slices.Contains(seen, member):
+			return invalid(d.json.StackPointer().Parent(), fmt.Errorf("member %q is given twice", member))
+		}
+		seen = append(seen, member)
+		if err := read(member); err != nil {
+			return err
+		}
+	}
+	if _, err := d.expect("the object's end", '}'); err != nil {
+		return err
+	}
+
+	for _, member := range s.required {
+		if !slices.Contains(seen, member) {
+			return d.failMember(member, "missing")
+		}
+	}
+	if d.json.StackDepth() == 0 && len(bytes.Trim(d.json.UnreadBuffer(), " \t\r\n")) > 0 {
+		return d.fail("something follows the JSON object at byte %d", d.json.InputOffset())
+	}
+	return nil
+}
+
+// find returns the member of that name, or "".
+func (s shape) find(name []byte) string {
+	for _, members := range [...][]string{s.required, s.optional} {
+		for _, member := range members {
+			if member == string(name) {
+				return member
 			}
 		}
-		d.list, d.index, d.field = name, n, 0
+	}
+	return ""
+}
+
+// failMember returns an error about a member of the object that was read last.
+func (d *decoder) failMember(member, problem string) error {
+	return invalid(d.json.StackPointer().AppendToken(member), errors.New(problem))
+}
+
+// list calls read at each entry of a list. It rejects an empty list, and stops as soon as the list exceeds limit.
+func (d *decoder) list(limit int, read func() error) error {
+	if _, err := d.expect("a list", '['); err != nil {
+		return err
+	}
+
+	entries := 0
+	for ; d.json.PeekKind() != ']'; entries++ {
+		if entries == limit {
+			return invalid(d.json.StackPointer().Parent(), fmt.Errorf("more than %d entries", limit))
+		}
 		if err := read(); err != nil {
 			return err
 		}
 	}
+
+	_, err := d.expect("the list's end", ']')
+	if err == nil && entries == 0 {
+		return d.fail("empty, want 1 to %d entries", limit)
+	}
+	return err
+}
+
+// word reads one of a few words, and returns its index.
+func (d *decoder) word(words ...string) (int, error) {
+	if d.json.PeekKind() != '"' {
+		_, err := d.expect(alternatives(words) + " in quotes")
+		return 0, err
+	}
+	text, err := d.text("a word in quotes")
+	if err != nil {
+		return 0, err
+	}
+
+	i := slices.Index(words, string(text))
+	if i < 0 {
+		return 0, d.fail("%q is unknown, want %s", clip(text), alternatives(words))
+	}
+	return i, nil
+}
+
+// alternatives joins words as in "a, b or c".
+func alternatives(words []string) string {
+	last := len(words) - 1
+	return strings.Join(words[:last], ", ") + " or " + words[last]
 }
 
 // clip truncates input that is quoted in an error.

@@ -12,17 +12,23 @@ import (
 
 var types = likes.DefaultItemTypes()
 
+func decoderOf(body []byte) *decoder {
+	d := &decoder{types: &types}
+	d.begin(body)
+	return d
+}
+
 // decodeAs reads a body as one of the shapes.
 func decodeAs(shape string, body []byte) error {
-	d := decoder{b: body, types: &types}
+	d := decoderOf(body)
 	var err error
 	switch shape {
 	case "like":
-		_, err = d.like(0)
+		_, err = d.params(saveShape)
 	case "counts":
-		_, err = d.counts()
+		_, err = d.params(countsShape)
 	case "has":
-		_, err = d.has()
+		_, err = d.params(hasShape)
 	case "batch":
 		_, err = d.batch(0)
 	}
@@ -36,6 +42,7 @@ var goodBodies = map[string][]string{
 		`{"item_id":"1","item_type":"post"}`,
 		" \t\r\n{ \"item_type\" : \"reel\" , \"item_id\" : 9223372036854775807 } \n",
 		`{"item_id":9007199254740993,"item_type":"comment","user_id":"42"}`,
+		`{"item\u005fid":"1","item_type":"p\u006fst"}`,
 	},
 	"counts": {
 		`{"items":[{"item_id":"1","item_type":"post"}]}`,
@@ -57,12 +64,12 @@ func TestDecode_AcceptsWhatTheAPIPromises(t *testing.T) {
 			require.NoError(t, decodeAs(shape, []byte(body)), "%s %s", shape, body)
 		}
 	}
-	d := decoder{b: []byte(goodBodies["like"][2]), types: &types}
-	e, err := d.like(0)
+	d := decoderOf([]byte(goodBodies["like"][2]))
+	e, err := d.params(saveShape)
 	require.NoError(t, err)
-	require.Equal(t, entry{user: 42, item: likes.Item{Type: 3, ID: 9007199254740993}}, e)
+	require.Equal(t, params{user: 42, item: likes.Item{Type: 3, ID: 9007199254740993}}, e)
 
-	d = decoder{b: []byte(goodBodies["batch"][1]), types: &types}
+	d = decoderOf([]byte(goodBodies["batch"][1]))
 	ms, err := d.batch(5)
 	require.NoError(t, err)
 	edge := likes.Edge{Counter: likes.Saves, Item: likes.Item{Type: 2, ID: 2}, User: 1}
@@ -70,10 +77,10 @@ func TestDecode_AcceptsWhatTheAPIPromises(t *testing.T) {
 	other.Counter = likes.Likes
 	require.Equal(t, []likes.Mutation{{Op: likes.Clear, Edge: edge, After: 5}, {Op: likes.Set, Edge: other, After: 5}}, ms)
 
-	d = decoder{b: []byte(goodBodies["has"][1]), types: &types}
-	has, err := d.has()
+	d = decoderOf([]byte(goodBodies["has"][1]))
+	has, err := d.params(hasShape)
 	require.NoError(t, err)
-	require.Equal(t, hasBody{items: []likes.Item{{Type: 1, ID: 1}, {Type: 1, ID: 2}, {Type: 1, ID: 3}}, user: 7, counter: likes.Saves}, has)
+	require.Equal(t, params{item: likes.Item{Type: 1}, items: []likes.Item{{Type: 1, ID: 1}, {Type: 1, ID: 2}, {Type: 1, ID: 3}}, user: 7, counter: likes.Saves}, has)
 }
 
 // Every refusal says where: by the field and entry, or by the byte.
@@ -90,24 +97,24 @@ var badBodies = []struct{ shape, body, says string }{
 	{"like", `{"item_id":"1","item_type":"post"}}`, "body: something follows"},
 	{"like", `{"item_id":"1","item_type":"post"}{"item_id":"2","item_type":"post"}`, "body: something follows"},
 	{"like", "{\"item_id\":\"1\",\"item_type\":\"post\"}\x00", "body: something follows"},
-	{"like", "\xef\xbb\xbf" + `{"item_id":"1","item_type":"post"}`, "body: want a JSON object"},
-	{"like", `{"item_id":"1","item_type":"post",}`, "member's name"},
-	{"like", `{,"item_id":"1","item_type":"post"}`, "member's name"},
-	{"like", `{"item_id":"1""item_type":"post"}`, "a comma"},
-	{"like", `{"item_id" "1","item_type":"post"}`, "a colon"},
-	{"like", `{item_id:"1","item_type":"post"}`, "member's name"},
-	{"like", `{'item_id':"1","item_type":"post"}`, "member's name"},
+	{"like", "\xef\xbb\xbf" + `{"item_id":"1","item_type":"post"}`, "body: invalid character"},
+	{"like", `{"item_id":"1","item_type":"post",}`, "body: invalid character"},
+	{"like", `{,"item_id":"1","item_type":"post"}`, "body: invalid character"},
+	{"like", `{"item_id":"1""item_type":"post"}`, "expecting ',' or '}'"},
+	{"like", `{"item_id" "1","item_type":"post"}`, "expecting ':'"},
+	{"like", `{item_id:"1","item_type":"post"}`, "body: invalid character"},
+	{"like", `{'item_id':"1","item_type":"post"}`, "body: invalid character"},
 	{"like", `{"item_id":"1","item_id":"1","item_type":"post"}`, `member "item_id" is given twice`},
 	{"like", `{"item_id":"1","item_type":"post","item_type":"post"}`, `member "item_type" is given twice`},
 	{"like", `{"item_id":"1","item_type":"post","note":"x"}`, `member "note" is unknown`},
 	{"like", `{"Item_ID":"1","item_type":"post"}`, `member "Item_ID" is unknown`},
-	{"like", `{"item\u005fid":"1","item_type":"post"}`, "escape sequence"},
+	{"like", `{"item\u005fid":"1","item_id":"2","item_type":"post"}`, `member "item_id" is given twice`},
 	{"like", `{"item_id":"1","item_type":"post","action":"like"}`, `member "action" is unknown`},
 	{"like", `{"item_id":"01","item_type":"post"}`, `item_id: "01"`},
-	{"like", `{"item_id":01,"item_type":"post"}`, `item_id: "01"`},
+	{"like", `{"item_id":01,"item_type":"post"}`, `item_id: "0"`},
 	{"like", `{"item_id":0,"item_type":"post"}`, `item_id: "0"`},
-	{"like", `{"item_id":-1,"item_type":"post"}`, "item_id: want an id"},
-	{"like", `{"item_id":+1,"item_type":"post"}`, "item_id: want an id"},
+	{"like", `{"item_id":-1,"item_type":"post"}`, "item_id: want an integer"},
+	{"like", `{"item_id":+1,"item_type":"post"}`, "item_id: invalid character"},
 	{"like", `{"item_id":"+1","item_type":"post"}`, "item_id: "},
 	{"like", `{"item_id":" 1","item_type":"post"}`, "item_id: "},
 	{"like", `{"item_id":1.0,"item_type":"post"}`, "item_id: want an integer"},
@@ -128,7 +135,7 @@ var badBodies = []struct{ shape, body, says string }{
 	{"like", `{"item_id":"1","item_type":""}`, "item_type: "},
 	{"like", `{"item_id":"1","item_type":1}`, "item_type: want an item type"},
 	{"like", `{"item_id":"1","item_type":null}`, "item_type: want an item type"},
-	{"like", `{"item_id":"1","item_type":"po` + "\n" + `st"}`, "item_type: a string has the byte"},
+	{"like", `{"item_id":"1","item_type":"po` + "\n" + `st"}`, "item_type: invalid character"},
 	{"like", `{"item_id":"1","item_type":"post","user_id":"0"}`, "user_id: "},
 	{"like", strings.Repeat(`{"item_id":`, 100_000), "item_id: want an id"},
 	{"like", strings.Repeat(`[`, 100_000), "body: want a JSON object"},
@@ -140,8 +147,8 @@ var badBodies = []struct{ shape, body, says string }{
 	{"counts", `{"items":null}`, "items: want a list"},
 	{"counts", `{"items":[1]}`, "items[0]: want a JSON object"},
 	{"counts", `{"items":[null]}`, "items[0]: want a JSON object"},
-	{"counts", `{"items":[{"item_id":"1","item_type":"post"},]}`, "items[1]: want a JSON object"},
-	{"counts", `{"items":[{"item_id":"1","item_type":"post"}{"item_id":"1","item_type":"post"}]}`, "items: want a comma"},
+	{"counts", `{"items":[{"item_id":"1","item_type":"post"},]}`, "items: invalid character"},
+	{"counts", `{"items":[{"item_id":"1","item_type":"post"}{"item_id":"1","item_type":"post"}]}`, "items: invalid character"},
 	{"counts", `{"items":[{"item_id":"1","item_type":"post"},{"item_id":"x","item_type":"post"}]}`, "items[1].item_id: "},
 	{"counts", `{"items":[{"item_id":"1","item_type":"post"},{"item_id":"2"}]}`, "items[1].item_type: missing"},
 	{"counts", `{"items":[{"item_id":"1","item_type":"post","user_id":"1"}]}`, `items[0]: member "user_id" is unknown`},
@@ -163,6 +170,7 @@ var badBodies = []struct{ shape, body, says string }{
 
 	{"batch", `{"ops":[]}`, "ops: empty"},
 	{"batch", `{}`, "ops: missing"},
+	{"batch", `{"ops":[{"action":null}]}`, "ops[0].action: want like or unlike in quotes"},
 	{"batch", `{"ops":[{"item_id":"2","item_type":"post","action":"like"}]}`, "ops[0].user_id: missing"},
 	{"batch", `{"ops":[{"user_id":"1","item_id":"2","item_type":"post"}]}`, "ops[0].action: missing"},
 	{"batch", `{"ops":[{"user_id":"1","item_id":"2","item_type":"post","action":"love"}]}`, `ops[0].action: "love" is unknown`},
@@ -236,15 +244,15 @@ func sameAsReference(t *testing.T, shape string, body []byte) {
 		require.NoError(t, err)
 		require.Equal(t, id, got, "%q", body)
 	}
-	d := decoder{b: body, types: &types}
+	d := decoderOf(body)
 	switch shape {
 	case "like":
-		e, err := d.like(0)
+		e, err := d.params(saveShape)
 		require.NoError(t, err)
 		same(ref.ItemID, int64(e.item.ID))
 		require.Equal(t, ref.ItemType, types.Name(e.item.Type))
 	case "counts":
-		b, err := d.counts()
+		b, err := d.params(countsShape)
 		require.NoError(t, err)
 		require.Len(t, b.items, len(ref.Items))
 		for i, item := range b.items {
@@ -252,7 +260,7 @@ func sameAsReference(t *testing.T, shape string, body []byte) {
 		}
 		require.Len(t, b.counters, len(ref.CounterTypes))
 	case "has":
-		b, err := d.has()
+		b, err := d.params(hasShape)
 		require.NoError(t, err)
 		require.Len(t, b.items, len(ref.ItemIDs))
 		for i, item := range b.items {

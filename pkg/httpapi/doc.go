@@ -3,7 +3,7 @@
 // routes:
 //
 //   - A request is fully validated before any store is called, and the error
-//     names the bad field. The JSON [decoder] is stricter than encoding/json.
+//     names the bad field. Unknown and duplicate members are refused.
 //   - A user token acts for its own user. A service token names the user in
 //     user_id.
 //   - Rate limits ([Rates]), visibility and abuse rules are checked before the

@@ -10,10 +10,9 @@ import (
 
 // mutate returns the handler for POST and DELETE on /v1/like and /v1/save.
 // Repeating a request returns 200 and changes nothing.
-func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *call) error {
+func (a *API) mutate(body shape, counter likes.Counter, op likes.Op) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
-		d := c.decoder()
-		e, err := d.like(counterField(counter))
+		e, err := c.decoder().params(body)
 		if err != nil {
 			return err
 		}
@@ -79,8 +78,7 @@ func (a *API) batch(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	d := c.decoder()
-	mutations, err := d.batch(after)
+	mutations, err := c.decoder().batch(after)
 	if err != nil {
 		return err
 	}

@@ -116,25 +116,24 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 	}
 }
 
-func (a *API) countsInput(c *call) (countsBody, error) {
+func (a *API) countsInput(c *call) (params, error) {
 	if c.r.Method == http.MethodPost {
-		d := c.decoder()
-		return d.counts()
+		return c.decoder().params(countsShape)
 	}
 	q, err := c.query("item_ids", "item_type", "type", "counter_types", "user_id")
 	if err != nil {
-		return countsBody{}, err
+		return params{}, err
 	}
 	items, err := q.items(&a.cfg.Types)
 	if err != nil {
-		return countsBody{}, err
+		return params{}, err
 	}
 	user, err := q.id(ids.Users, "user_id", false)
 	if err != nil {
-		return countsBody{}, err
+		return params{}, err
 	}
 	counters, err := q.counters()
-	return countsBody{items: items, user: likes.UserID(user), counters: counters}, err
+	return params{items: items, user: likes.UserID(user), counters: counters}, err
 }
 
 // hasLiked answers GET and POST /v1/has_liked.
@@ -173,25 +172,24 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 	return nil
 }
 
-func (a *API) hasInput(c *call) (hasBody, error) {
+func (a *API) hasInput(c *call) (params, error) {
 	if c.r.Method == http.MethodPost {
-		d := c.decoder()
-		return d.has()
+		return c.decoder().params(hasShape)
 	}
 	q, err := c.query("item_ids", "item_type", "type", "user_id", "counter")
 	if err != nil {
-		return hasBody{}, err
+		return params{}, err
 	}
 	items, err := q.items(&a.cfg.Types)
 	if err != nil {
-		return hasBody{}, err
+		return params{}, err
 	}
 	user, err := q.id(ids.Users, "user_id", false)
 	if err != nil {
-		return hasBody{}, err
+		return params{}, err
 	}
 	counter, err := q.counter()
-	return hasBody{items: items, user: likes.UserID(user), counter: counter}, err
+	return params{items: items, user: likes.UserID(user), counter: counter}, err
 }
 
 // appendKeyed appends head and n entries as a JSON object. Failed entries go into a sibling "errors" object. If every

@@ -73,7 +73,7 @@ func (c *call) bearer() (string, error) {
 
 // webSocket handles GET /v1/ws. Each message from the client replaces the set of watched items.
 func (a *API) webSocket(ctx context.Context, c *call) (err error) {
-	var body countsBody
+	var body params
 	if c.r.URL.RawQuery != "" {
 		if body, err = a.countsInput(c); err != nil {
 			return err
@@ -148,10 +148,9 @@ func (a *API) readInterests(ctx context.Context, socket *websocket.Conn, caller 
 		if err != nil {
 			return err
 		}
-		c := &call{api: a, in: message, names: names{text: a.cfg.IDs.Text}}
+		c := &call{api: a, json: new(decoder), in: message, names: names{text: a.cfg.IDs.Text}}
 		c.identify(caller)
-		d := c.decoder()
-		body, err := d.counts()
+		body, err := c.decoder().params(countsShape)
 		if err != nil {
 			return err
 		}
@@ -170,7 +169,7 @@ func (a *API) readInterests(ctx context.Context, socket *websocket.Conn, caller 
 // watch starts a stream. It registers the stream with the hub, calls accepted to prepare the response, and hijacks the
 // connection. It then runs serve in another goroutine. Because the request handler returns, an open stream does not
 // count as a request in flight, and does not block a migration.
-func (c *call) watch(body countsBody, accepted func(), serve func(context.Context, *feed, *wire)) error {
+func (c *call) watch(body params, accepted func(), serve func(context.Context, *feed, *wire)) error {
 	want, err := c.interest(body)
 	if err != nil {
 		return err

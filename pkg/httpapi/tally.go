@@ -16,10 +16,9 @@ import (
 
 // tally returns the handler for POST /v1/view and /v1/share. A duplicate event
 // returns 200 and is not counted again.
-func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
+func (a *API) tally(body shape, counter likes.Counter) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
-		d := c.decoder()
-		e, err := d.tally(counterField(counter))
+		e, err := c.decoder().params(body)
 		if err != nil {
 			return err
 		}

@@ -16,19 +16,10 @@ import (
 // maxViews is the maximum number of items in POST /v1/views.
 const maxViews = 100
 
-// viewsBody is the body of POST /v1/views.
-type viewsBody struct {
-	items   []likes.Item
-	user    likes.UserID
-	counter likes.Counter
-	event   likes.EventID
-}
-
 // views answers POST /v1/views. Each item gets the mutation of a single view, so the two routes deduplicate each other's
 // events.
 func (a *API) views(ctx context.Context, c *call) error {
-	d := c.decoder()
-	body, err := d.views()
+	body, err := c.decoder().params(viewsShape)
 	if err != nil {
 		return err
 	}
@@ -90,35 +81,4 @@ func (a *API) appendViews(b []byte, named, distinct []likes.Item, ws []write) []
 		}
 	}
 	return append(b, "]}"...)
-}
-
-func (d *decoder) views() (body viewsBody, err error) {
-	if err := d.open(); err != nil {
-		return body, err
-	}
-	var seen fields
-	for {
-		f, err := d.next(&seen, fItems|fUserID|fCounter|fEventID)
-		if err != nil {
-			return body, err
-		}
-		switch f {
-		case fItems:
-			body.items, err = d.items(maxViews)
-		case fUserID:
-			err = d.user(&body.user)
-		case fCounter:
-			body.counter, err = d.counter(counters.parseView)
-		case fEventID:
-			body.event, err = d.event()
-		case 0:
-			if err := d.require(seen, fItems); err != nil {
-				return body, err
-			}
-			return body, d.end()
-		}
-		if err != nil {
-			return body, err
-		}
-	}
 }

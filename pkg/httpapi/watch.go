@@ -18,7 +18,7 @@ import (
 const heartbeat = 15 * time.Second
 
 // interest returns the items and counters that a request wants to watch.
-func (c *call) interest(body countsBody) (interest, error) {
+func (c *call) interest(body params) (interest, error) {
 	viewer, err := c.viewer(body.user)
 	want := interest{counters: orLikes(body.counters), viewer: viewer, viewerText: c.names.known[ids.Users][int64(viewer)]}
 	for _, item := range unique(body.items) {
