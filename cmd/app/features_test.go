@@ -138,7 +138,7 @@ func checkNewNames(home, far caller) {
 	far.as("only a reader").until(`"post:never,written":{"likes":0}`, "GET", "/v1/counts?item_type=post&item_ids=race1,never%2Cwritten", "")
 	requireNoName(home, "only a reader", "never,written")
 	home.as("a/../b?").write("POST", "/v1/like", post("path"))
-	home.until(`{"user_id":"a/../b?","given":{"likes":1,`, "GET", "/v1/users/"+url.PathEscape("a/../b?")+"/totals", "")
+	home.until(`{"user_id":"a/../b?","given":{"down":0,"likes":1,`, "GET", "/v1/users/"+url.PathEscape("a/../b?")+"/totals", "")
 }
 
 func requireNoName(c caller, names ...string) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strconv"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -43,37 +42,55 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange, 
 		return err
 	}
 
-	b := c.appendItem(append(c.out, `{"item_id":`...), current.Item.ID)
-	b = append(append(append(b, `,"item_type":"`...), a.cfg.Types.Name(current.Item.Type)...), '"')
 	storedTopic, topicChanged, err := a.changeTopic(ctx, current.Item, topic, added)
 	if err != nil {
 		return likes.Errorf(likes.ErrUncertain, "the item is stored, but its topic is not confirmed: %s", err.Error())
 	}
-	if storedTopic != "" {
-		b = appendString(append(b, `,"topic":`...), storedTopic)
+	owner, err := c.ownerText(ctx, change, current.Owner)
+	if err != nil {
+		return likes.Errorf(likes.ErrUncertain, "the item is stored, but its owner's id was not read: %w", err)
 	}
 
-	// Use the owner's text id from the request if there is one, and otherwise look it up.
-	if given := c.names.known[ids.Users][int64(current.Owner)]; given != "" && change.Owner != nil {
-		b = appendString(append(b, `,"owner_id":`...), c.names.text.Normalize(given))
-	} else if current.Owner != 0 {
-		owners, err := c.loadTextIDs(ctx, ids.Users, []likes.Member{{Edge: likes.Edge{User: current.Owner}}})
-		if err != nil {
-			return likes.Errorf(likes.ErrUncertain, "the item is stored, but its owner's id was not read: %w", err)
-		}
-		if len(owners) > 0 {
-			b = c.appendUser(append(b, `,"owner_id":`...), current.Owner)
-		}
-	}
-
-	b = append(append(append(b, `,"visibility":"`...), current.Level.String()...), '"')
-	b = append(append(append(b, `,"state":"`...), current.State.String()...), '"')
-	b = append(append(append(b, `,"counts":"`...), countsName(current.HideCounts)...), `",`...)
-	if current.Locked {
-		b = append(b, `"locked":true,`...)
-	}
-	c.out = append(appendBool(b, "changed", changed || topicChanged), '}')
+	c.respond(&storedItem{
+		ItemID:     c.itemText(current.Item.ID),
+		ItemType:   a.cfg.Types.Name(current.Item.Type),
+		Topic:      storedTopic,
+		OwnerID:    owner,
+		Visibility: current.Level.String(),
+		State:      current.State.String(),
+		Counts:     countsName(current.HideCounts),
+		Locked:     current.Locked,
+		Changed:    changed || topicChanged,
+	})
 	return nil
+}
+
+// storedItem is the response of /v1/items.
+type storedItem struct {
+	ItemID     string `json:"item_id"`
+	ItemType   string `json:"item_type"`
+	Topic      string `json:"topic,omitzero"`
+	OwnerID    string `json:"owner_id,omitzero"`
+	Visibility string `json:"visibility"`
+	State      string `json:"state"`
+	Counts     string `json:"counts"`
+	Locked     bool   `json:"locked,omitzero"`
+	Changed    bool   `json:"changed"`
+}
+
+// ownerText returns the id of an item's owner, or "" if it has none. It prefers the request's text id to a lookup.
+func (c *call) ownerText(ctx context.Context, change store.ItemChange, owner likes.UserID) (string, error) {
+	if owner == 0 {
+		return "", nil
+	}
+	if given := c.names.known[ids.Users][int64(owner)]; given != "" && change.Owner != nil {
+		return c.names.text.Normalize(given), nil
+	}
+	found, err := c.loadTextIDs(ctx, ids.Users, []likes.Member{{Edge: likes.Edge{User: owner}}})
+	if len(found) == 0 {
+		return "", err
+	}
+	return c.userText(owner), nil
 }
 
 // itemAdder is a catalog that can store an item together with its text id, if that is new.
@@ -182,7 +199,7 @@ func (c *call) changed(changed bool, err error) error {
 	if err != nil {
 		return err
 	}
-	c.out = append(appendBool(append(c.out, '{'), "changed", changed), '}')
+	c.respond(map[string]bool{"changed": changed})
 	return nil
 }
 
@@ -216,22 +233,27 @@ func (a *API) userTotals(ctx context.Context, c *call) error {
 	}
 
 	cs := counters(a.cfg.Counters)
-	b := c.appendUser(append(c.out, `{"user_id":`...), user)
-	b = cs.appendTotals(append(b, `,"given":`...), totals.Given, cs.sets())
-	b = cs.appendTotals(append(b, `,"received":`...), totals.Received, cs.all())
-	b = append(cs.appendTotals(append(b, `,"received_hidden":`...), totals.ReceivedHidden, cs.all()), '}')
-	c.out = b
+	c.respond(&totalsOfUser{
+		UserID:         c.userText(user),
+		Given:          cs.byName(totals.Given, cs.sets()),
+		Received:       cs.byName(totals.Received, cs.all()),
+		ReceivedHidden: cs.byName(totals.ReceivedHidden, cs.all()),
+	})
 	return nil
 }
 
-func (cs counters) appendTotals(b []byte, sums map[likes.Counter]int64, counters []likes.Counter) []byte {
-	for i, counter := range counters {
-		open := byte(',')
-		if i == 0 {
-			open = '{'
-		}
-		b = append(append(append(b, open, '"'), cs.name(counter)...), `":`...)
-		b = strconv.AppendInt(b, sums[counter], 10)
+type totalsOfUser struct {
+	UserID         string           `json:"user_id"`
+	Given          map[string]int64 `json:"given"`
+	Received       map[string]int64 `json:"received"`
+	ReceivedHidden map[string]int64 `json:"received_hidden"`
+}
+
+// byName returns the sums of the given counters under their names.
+func (cs counters) byName(sums map[likes.Counter]int64, of []likes.Counter) map[string]int64 {
+	named := make(map[string]int64, len(of))
+	for _, counter := range of {
+		named[cs.name(counter)] = sums[counter]
 	}
-	return append(b, '}')
+	return named
 }

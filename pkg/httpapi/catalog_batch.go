@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -32,9 +31,8 @@ func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error 
 		if err != nil {
 			return err
 		}
-		body, err := json.Marshal(result)
-		c.out = append(c.out, body...)
-		return err
+		c.respond(result)
+		return nil
 	}
 }
 

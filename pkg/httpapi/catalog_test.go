@@ -86,10 +86,10 @@ func TestTotals_HasEveryCounter(t *testing.T) {
 	sums := func(likes, views string) string {
 		return `{"likes":` + likes + `,"saves":0,"views":` + views + `,"shares":0}`
 	}
-	require.Equal(t, `{"user_id":"7","given":{"likes":0,"saves":0},"received":`+sums("1", "1")+`,"received_hidden":`+sums("0", "0")+`}`,
+	require.JSONEq(t, `{"user_id":"7","given":{"likes":0,"saves":0},"received":`+sums("1", "1")+`,"received_hidden":`+sums("0", "0")+`}`,
 		f.tell("GET", "/v1/users/7/totals", "").raw)
 	require.Equal(t, 200, f.tell("PUT", "/v1/items", `{"item_id":"1","item_type":"post","counts":"hidden"}`).status)
-	require.Equal(t, `{"user_id":"7","given":{"likes":0,"saves":0},"received":`+sums("0", "0")+`,"received_hidden":`+sums("1", "1")+`}`,
+	require.JSONEq(t, `{"user_id":"7","given":{"likes":0,"saves":0},"received":`+sums("0", "0")+`,"received_hidden":`+sums("1", "1")+`}`,
 		f.tell("GET", "/v1/users/7/totals", "").raw)
 	require.Contains(t, f.tell("GET", "/v1/users/9/totals", "").raw, `"given":{"likes":1,"saves":0}`)
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -37,15 +36,20 @@ func (a *API) eraseUser(ctx context.Context, c *call) error {
 	}
 	receipt, err := a.cfg.Erase(ctx, users[0])
 	if errors.Is(err, likes.ErrNotYet) {
-		c.status, c.out = http.StatusAccepted, append(c.out, `{"status":"erasing"}`...)
+		c.status = http.StatusAccepted
+		c.respond(&erasure{Status: "erasing"})
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(receipt)
-	c.out = append(append(append(c.out, `{"status":"erased","receipt":`...), text...), '}')
-	return err
+	c.respond(&erasure{Status: "erased", Receipt: &receipt})
+	return nil
+}
+
+type erasure struct {
+	Status  string         `json:"status"`
+	Receipt *erase.Receipt `json:"receipt,omitzero"`
 }
 
 // carriesBody reports whether a request has a body. If the body is chunked, it consumes one byte.

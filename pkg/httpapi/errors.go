@@ -150,45 +150,44 @@ func (c *call) problem(ctx context.Context, h http.Header, err error) {
 		}
 		h["Www-Authenticate"] = []string{challenge}
 	}
-	retry := row.retry
-	if p, ok := errors.AsType[*problemError](err); ok {
-		if p.allow != "" {
-			h["Allow"] = []string{p.allow}
-		}
-		if p.retry > 0 {
-			retry = p.retry
-		}
+	if p, ok := errors.AsType[*problemError](err); ok && p.allow != "" {
+		h["Allow"] = []string{p.allow}
+	}
+	entry := entryErrorOf(err)
+	if entry.RetryAfter > 0 {
+		h["Retry-After"] = []string{strconv.Itoa(entry.RetryAfter)}
 	}
 
-	b := c.out[:0]
-	b = append(b, `{"type":"urn:likectl:error:`...)
-	b = append(append(b, row.code...), `","title":`...)
-	b = appendString(b, row.title)
-	b = strconv.AppendInt(append(b, `,"status":`...), int64(row.status), 10)
-	b = appendString(append(b, `,"detail":`...), row.detailOf(err))
-	b = append(append(append(b, `,"error":"`...), row.code...), '"')
-	if retry > 0 {
-		b = strconv.AppendInt(append(b, `,"retry_after":`...), int64(retry), 10)
-		h["Retry-After"] = []string{strconv.Itoa(retry)}
-	}
-	b = appendString(append(b, `,"request_id":`...), c.id)
-	b = append(b, '}')
-	c.out = b
+	c.respond(&problemDocument{
+		Type: "urn:likectl:error:" + row.code, Title: row.title, Status: row.status,
+		Detail: entry.Detail, Code: entry.Code, RetryAfter: entry.RetryAfter, RequestID: c.id,
+	})
 }
 
-// appendEntryError appends the error of one entry of a batch.
-func appendEntryError(b []byte, err error) []byte {
+type problemDocument struct {
+	Type       string `json:"type"`
+	Title      string `json:"title"`
+	Status     int    `json:"status"`
+	Detail     string `json:"detail"`
+	Code       string `json:"error"`
+	RetryAfter int    `json:"retry_after,omitzero"`
+	RequestID  string `json:"request_id"`
+}
+
+// entryError is the error of one entry of a batch.
+type entryError struct {
+	Code       string `json:"error"`
+	Detail     string `json:"detail"`
+	RetryAfter int    `json:"retry_after,omitzero"`
+}
+
+func entryErrorOf(err error) entryError {
 	row := find(err)
-	b = append(append(append(b, `{"error":"`...), row.code...), `","detail":`...)
-	b = appendString(b, row.detailOf(err))
-	retry := row.retry
+	entry := entryError{Code: row.code, Detail: row.detailOf(err), RetryAfter: row.retry}
 	if p, ok := errors.AsType[*problemError](err); ok && p.retry > 0 {
-		retry = p.retry
+		entry.RetryAfter = p.retry
 	}
-	if retry > 0 {
-		b = strconv.AppendInt(append(b, `,"retry_after":`...), int64(retry), 10)
-	}
-	return append(b, '}')
+	return entry
 }
 
 // failures gathers the errors of a batch's entries.

@@ -44,19 +44,23 @@ func (a *API) followedLikers(ctx context.Context, c *call) error {
 		return err
 	}
 
-	b := c.out
-	b = append(b, `{"likers":{`...)
+	page := followedPage{Likers: map[string][]string{}, Partial: partial}
 	for i, item := range items {
-		b = append(c.appendItem(separate(b), spelled[i].ID), ":["...)
+		var likers []string
 		for _, m := range found {
 			if m.Edge.Item == item {
-				b = c.appendUser(separate(b), m.Edge.User)
+				likers = append(likers, c.userText(m.Edge.User))
 			}
 		}
-		b = append(b, ']')
+		page.Likers[c.itemText(spelled[i].ID)] = likers
 	}
-	c.out = append(appendBool(append(b, "},"...), "partial", partial), '}')
+	c.respond(&page)
 	return nil
+}
+
+type followedPage struct {
+	Likers  map[string][]string `json:"likers"`
+	Partial bool                `json:"partial"`
 }
 
 // listable returns the items whose likers the viewer could get from /v1/likers.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"likectl/pkg/ladder"
 )
@@ -66,41 +67,48 @@ func (h *Health) readyz(w http.ResponseWriter, r *http.Request) {
 	}
 
 	s := h.ladder.Status()
-	status, b := http.StatusOK, []byte(`{"status":"ready"`)
-	if h.stopping.Load() || h.warming.Load() || !s.Ready(r.URL.Query()["exclude"]...) {
-		status, b = http.StatusServiceUnavailable, []byte(`{"status":"not_ready"`)
+	status := http.StatusOK
+	body := readiness{Status: "ready", Warming: h.warming.Load(), Mode: int(s.Mode), Dependencies: map[string]dependency{}}
+	if h.stopping.Load() || body.Warming || !s.Ready(r.URL.Query()["exclude"]...) {
+		status, body.Status = http.StatusServiceUnavailable, "not_ready"
 	}
-	if h.warming.Load() {
-		b = append(b, `,"warming":true`...)
-	}
-	b = strconv.AppendInt(append(b, `,"mode":`...), int64(s.Mode), 10)
 	if h.ladder != nil {
-		b = appendTime(append(b, `,"since":`...), s.Since)
+		body.Since = s.Since.UTC()
 	}
 
-	b = append(b, `,"dependencies":{`...)
-	for i, backend := range s.Backends {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(appendString(b, backend.Name), `:{"ok":`...)
-		b = appendTime(append(strconv.AppendBool(b, backend.Up), `,"since":`...), backend.Since)
+	for _, backend := range s.Backends {
+		d := dependency{OK: backend.Up, Since: backend.Since.UTC()}
 		if !backend.Up {
-			b = appendString(append(b, `,"means":`...), backend.Means)
+			d.Means = backend.Means
 		}
-		b = append(b, '}')
+		body.Dependencies[backend.Name] = d
 	}
-	b = append(b, '}')
-
 	if s.Spooled > 0 || s.Full {
-		b = strconv.AppendInt(append(b, `,"spool":{"operations":`...), int64(s.Spooled), 10)
-		b = strconv.AppendInt(append(b, `,"oldest_seconds":`...), int64(s.Oldest.Seconds()), 10)
-		if s.Full {
-			b = append(b, `,"full":true`...)
-		}
-		b = append(b, '}')
+		body.Spool = &spoolState{Operations: s.Spooled, OldestSeconds: int64(s.Oldest.Seconds()), Full: s.Full}
 	}
-	h.write(w, status, append(b, '}'))
+	h.write(w, status, appendJSON(nil, &body))
+}
+
+// readiness is the response of /readyz.
+type readiness struct {
+	Status       string                `json:"status"`
+	Warming      bool                  `json:"warming,omitzero"`
+	Mode         int                   `json:"mode"`
+	Since        time.Time             `json:"since,omitzero"`
+	Dependencies map[string]dependency `json:"dependencies"`
+	Spool        *spoolState           `json:"spool,omitzero"`
+}
+
+type dependency struct {
+	OK    bool      `json:"ok"`
+	Since time.Time `json:"since"`
+	Means string    `json:"means,omitzero"`
+}
+
+type spoolState struct {
+	Operations    int   `json:"operations"`
+	OldestSeconds int64 `json:"oldest_seconds"`
+	Full          bool  `json:"full,omitzero"`
 }
 
 func (h *Health) write(w http.ResponseWriter, status int, body []byte) {

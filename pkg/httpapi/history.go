@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"likectl/pkg/store"
@@ -45,7 +44,7 @@ func (a *API) history(ctx context.Context, c *call) error {
 		return err
 	}
 	if !decision.CountsShown {
-		c.out = append(c.out, `{"hidden":true,"days":[]}`...)
+		c.respond(&itemHistory{Hidden: true})
 		return nil
 	}
 
@@ -54,13 +53,20 @@ func (a *API) history(ctx context.Context, c *call) error {
 		return explainWait(err)
 	}
 
-	b := c.out
-	b = append(b, `{"days":[`...)
+	var body itemHistory
 	for _, day := range days {
-		b = day.Date.AppendFormat(append(separate(b), `{"date":"`...), time.DateOnly)
-		b = append(strconv.AppendInt(append(b, `","count":`...), day.Count, 10), '}')
+		body.Days = append(body.Days, countOfDay{Date: day.Date.Format(time.DateOnly), Count: day.Count})
 	}
-	b = append(b, "]}"...)
-	c.out = b
+	c.respond(&body)
 	return nil
+}
+
+type itemHistory struct {
+	Hidden bool         `json:"hidden,omitzero"`
+	Days   []countOfDay `json:"days"`
+}
+
+type countOfDay struct {
+	Date  string `json:"date"`
+	Count int64  `json:"count"`
 }

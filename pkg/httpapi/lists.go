@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"time"
 
 	"likectl/pkg/cursor"
 	"likectl/pkg/ids"
@@ -96,7 +97,7 @@ func (a *API) likers(ctx context.Context, c *call) error {
 		return err
 	}
 	if !allowed || !decision.CountsShown { // the list would reveal a hidden count
-		c.out = append(c.out, `{"hidden":true,"likers":[],"next_cursor":""}`...)
+		c.respond(&likersPage{Hidden: true})
 		return nil
 	}
 
@@ -113,9 +114,11 @@ func (a *API) likers(ctx context.Context, c *call) error {
 		return err
 	}
 
-	c.appendPage(`{"likers":[`, page, next, func(b []byte, m likes.Member) []byte {
-		return c.appendUser(append(b, `"user_id":`...), m.Edge.User)
-	})
+	body := likersPage{Likers: make([]liker, len(page)), NextCursor: next}
+	for i, m := range page {
+		body.Likers[i] = liker{UserID: c.userText(m.Edge.User), LikedAt: likedAt(m)}
+	}
+	c.respond(&body)
 	return nil
 }
 
@@ -185,11 +188,11 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 		return err
 	}
 
-	c.appendPage(`{"likes":[`, page, next, func(b []byte, m likes.Member) []byte {
-		b = c.appendItem(append(b, `"item_id":`...), m.Edge.Item.ID)
-		b = append(append(b, `,"item_type":"`...), a.cfg.Types.Name(m.Edge.Item.Type)...)
-		return append(b, '"')
-	})
+	body := likesPage{Likes: make([]likedItem, len(page)), NextCursor: next}
+	for i, m := range page {
+		body.Likes[i] = likedItem{ItemID: c.itemText(m.Edge.Item.ID), ItemType: a.cfg.Types.Name(m.Edge.Item.Type), LikedAt: likedAt(m)}
+	}
+	c.respond(&body)
 	return nil
 }
 
@@ -241,23 +244,32 @@ func (a *API) visibleLikes(ctx context.Context, c *call, l listing, user likes.U
 	return page, next, err
 }
 
-// appendPage appends a page to the response. For each member, the callback appends the id fields, and
-// appendPage adds liked_at.
-func (c *call) appendPage(head string, page []likes.Member, next likes.Cursor, name func([]byte, likes.Member) []byte) {
-	b := c.out
-	b = append(b, head...)
-	for i, m := range page {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = name(append(b, '{'), m)
-		b = append(b, `,"liked_at":`...)
-		if m.Dated() {
-			b = appendTime(b, m.LikedAt)
-		} else {
-			b = append(b, "null"...)
-		}
-		b = append(b, '}')
+type likersPage struct {
+	Hidden     bool         `json:"hidden,omitzero"`
+	Likers     []liker      `json:"likers"`
+	NextCursor likes.Cursor `json:"next_cursor"`
+}
+
+type liker struct {
+	UserID  string     `json:"user_id"`
+	LikedAt *time.Time `json:"liked_at"`
+}
+
+type likesPage struct {
+	Likes      []likedItem  `json:"likes"`
+	NextCursor likes.Cursor `json:"next_cursor"`
+}
+
+type likedItem struct {
+	ItemID   string     `json:"item_id"`
+	ItemType string     `json:"item_type"`
+	LikedAt  *time.Time `json:"liked_at"`
+}
+
+// likedAt returns the time of a like, or nil if it was imported without one.
+func likedAt(m likes.Member) *time.Time {
+	if !m.Dated() {
+		return nil
 	}
-	c.out = append(appendString(append(b, `],"next_cursor":`...), string(next)), '}')
+	return new(m.LikedAt.UTC())
 }

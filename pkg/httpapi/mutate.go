@@ -104,7 +104,7 @@ func (a *API) batch(ctx context.Context, c *call) error {
 		failed.add(r.Err)
 		switch {
 		case r.Err != nil:
-			b = appendEntryError(b, r.Err)
+			b = appendJSON(b, entryErrorOf(r.Err))
 		case ws[i].unseen:
 			b = appendUnseen(b, mutations[i].Edge.Counter, r.Outcome)
 		default:

@@ -99,9 +99,17 @@ func (n *names) appendID(b []byte, prefix string, kind ids.Kind, id int64) []byt
 	return append(strconv.AppendInt(b, id, 10), '"') // quoted, because JavaScript rounds numbers above 2^53
 }
 
-func (c *call) appendUser(b []byte, u likes.UserID) []byte {
-	return c.names.appendID(b, "", ids.Users, int64(u))
+// textOf returns an id as a response shows it.
+func (n *names) textOf(kind ids.Kind, id int64) string {
+	if n.text.Of(kind) {
+		return n.known[kind][id]
+	}
+	return strconv.FormatInt(id, 10)
 }
+
+func (c *call) userText(u likes.UserID) string { return c.names.textOf(ids.Users, int64(u)) }
+
+func (c *call) itemText(id likes.ItemID) string { return c.names.textOf(ids.Items, int64(id)) }
 
 func (c *call) appendItem(b []byte, id likes.ItemID) []byte {
 	return c.names.appendID(b, "", ids.Items, int64(id))

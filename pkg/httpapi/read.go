@@ -223,7 +223,7 @@ func appendKeyed(
 				b = append(b, ',')
 			}
 			first = false
-			b = appendEntryError(append(key(b, i), ':'), err)
+			b = appendJSON(append(key(b, i), ':'), entryErrorOf(err))
 		}
 	}
 	return append(b, '}'), failed.of(ctx, c, n)

@@ -49,7 +49,7 @@ func (a *API) stream(_ context.Context, c *call) error {
 // finalMessage returns a final error message, if the stream ends for a reason that the client can fix.
 func finalMessage(err error) []byte {
 	if row := find(err); row.status < http.StatusInternalServerError || errors.Is(err, likes.ErrOverloaded) {
-		return appendEntryError(nil, err)
+		return appendJSON(nil, entryErrorOf(err))
 	}
 	return nil
 }

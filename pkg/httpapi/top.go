@@ -5,7 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strconv"
+	"time"
 
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
@@ -76,20 +76,26 @@ func (a *API) top(ctx context.Context, c *call) error {
 		slices.SortFunc(shown, top.Item.Compare)
 	}
 
-	b := c.out
-	b = append(b, `{"items":[`...)
+	var body topList
 	for _, item := range shown {
-		b = c.appendItem(append(separate(b), `{"item_id":`...), item.ID)
-		b = appendString(append(b, `,"item_type":`...), a.cfg.Types.Name(which.Type))
-		b = append(strconv.AppendInt(append(b, `,"count":`...), item.Count, 10), '}')
+		body.Items = append(body.Items, rankedItem{ItemID: c.itemText(item.ID), ItemType: a.cfg.Types.Name(which.Type), Count: item.Count})
 	}
-	b = append(b, ']')
 	if which.Window != top.AllTime {
-		b = appendTime(append(b, `,"since":`...), list.Since)
+		body.Since = new(list.Since.UTC())
 	}
-	b = append(b, '}')
-	c.out = b
+	c.respond(&body)
 	return nil
+}
+
+type topList struct {
+	Items []rankedItem `json:"items"`
+	Since *time.Time   `json:"since,omitzero"`
+}
+
+type rankedItem struct {
+	ItemID   string `json:"item_id"`
+	ItemType string `json:"item_type"`
+	Count    int64  `json:"count"`
 }
 
 // findOwner resolves the owner of a list, if there is one, and checks that the caller may ask for it.

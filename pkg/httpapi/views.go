@@ -72,7 +72,7 @@ func (a *API) appendViews(b []byte, named, distinct []likes.Item, ws []write) []
 	for _, item := range named {
 		w := &ws[slices.Index(distinct, item)]
 		if w.result.Err != nil {
-			b = appendEntryError(separate(b), w.result.Err)
+			b = appendJSON(separate(b), entryErrorOf(w.result.Err))
 			continue
 		}
 		b = a.appendAdded(separate(b), w.result, !w.countsHidden)

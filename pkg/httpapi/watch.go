@@ -95,7 +95,7 @@ func (f *feed) message(ctx context.Context, r *round, due bool) []byte {
 		to := &counts
 		err = cmp.Or(one.err, failed[i], err)
 		if err != nil {
-			value = appendEntryError(scratch[:0], err)
+			value = appendJSON(scratch[:0], entryErrorOf(err))
 			to = &errs
 		}
 		stale = stale || itemStale || errors.Is(err, likes.ErrUnavailable)

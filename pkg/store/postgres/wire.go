@@ -12,7 +12,7 @@ import (
 )
 
 // This file encodes a batch's arrays in Postgres's binary format, into one reused buffer. The encoder in pgx would
-// allocate once per element, which is 7,000 times for a full batch.
+// allocate once per element, and take 2 % of a server's time.
 
 // epoch2000 is the Postgres epoch, 2000-01-01, in Unix microseconds.
 const epoch2000 = 946_684_800_000_000
