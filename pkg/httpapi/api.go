@@ -136,7 +136,6 @@ type API struct {
 	mux         *http.ServeMux
 	entry       http.Handler // the mux, wrapped for CORS if that is enabled
 	methods     []string     // all methods that routes use
-	zippers     zippers
 	ids         requestIDs
 	gates       *gates
 	calls       sync.Pool               // holds *call values

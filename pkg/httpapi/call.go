@@ -250,10 +250,8 @@ func (c *call) answer(ctx context.Context, err error) {
 	if c.vary != nil {
 		addVary(h, c.vary)
 	}
-	body, release := c.compress(h)
-	defer release()
 	if c.status != http.StatusNotModified { // a 304 has no body
-		values[1] = strconv.Itoa(len(body))
+		values[1] = strconv.Itoa(len(c.out))
 		h["Content-Type"] = mediaType
 		h["Content-Length"] = values[1:2:2]
 	}
@@ -282,13 +280,7 @@ func (c *call) answer(ctx context.Context, err error) {
 		h["Like-Mode"] = likeModes[mode]
 	}
 
-	c.w.WriteHeader(c.status)
-	if c.status == http.StatusNotModified {
-		return
-	}
-	if _, err := c.w.Write(body); err != nil {
-		c.api.cfg.Logger.Debug("response not sent", "request_id", c.id, "route", c.route, "error", err)
-	}
+	c.send()
 }
 
 // recovered sends an error response for a request whose handler panicked. Handlers only fill a buffer, so the client
