@@ -1,18 +1,18 @@
 package erase
 
 import (
-	"bytes"
 	"context"
 	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"time"
+
+	"github.com/go-json-experiment/json"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -64,56 +64,34 @@ func ReadReceipt(r io.Reader) (Receipt, error) {
 	if err != nil {
 		return out, likes.Errorf(likes.ErrInvalid, "it cannot be read: %w", err)
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&out); err != nil {
+	if err := json.Unmarshal(text, &out, json.RejectUnknownMembers(true)); err != nil {
 		return out, likes.Errorf(likes.ErrInvalid, "it is not a receipt: %w", err)
 	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return out, likes.Errorf(likes.ErrInvalid, "it is not a receipt: more follows after it")
-	}
-	if err := checkNames(text, out); err != nil {
+	if err := checkWhole(text, out); err != nil {
 		return out, likes.Errorf(likes.ErrInvalid, "it is not a receipt: %w", err)
 	}
 	return out, nil
 }
 
-// checkNames checks that the JSON text has each receipt field exactly once, in the right letter case and not null.
-// encoding/json does not enforce this. Without the check, a receipt could pass verification here while another JSON
-// parser shows a value that was never signed.
-func checkNames(text []byte, r Receipt) error {
-	// Encode an empty receipt to learn the names of its fields.
-	whole, err := json.Marshal(Receipt{Remains: r.Remains})
+// checkWhole checks that the JSON text has each field of the receipt, and not as null. Otherwise a receipt could pass
+// verification here while another reader shows something that was never signed.
+func checkWhole(text []byte, r Receipt) error {
+	again, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	var missing map[string]json.RawMessage
-	if err := json.Unmarshal(whole, &missing); err != nil {
+	var given, wanted map[string]any
+	if err := errors.Join(json.Unmarshal(text, &given), json.Unmarshal(again, &wanted)); err != nil {
 		return err
 	}
 
-	d := json.NewDecoder(bytes.NewReader(text))
-	if _, err := d.Token(); err != nil { // skip the opening brace
-		return err
+	for name := range wanted {
+		if given[name] == nil {
+			return fmt.Errorf("the field %q is missing or null", name)
+		}
 	}
-	for d.More() {
-		key, err := d.Token()
-		if err != nil {
-			return err
-		}
-		name, _ := key.(string)
-		var value json.RawMessage
-		if err := d.Decode(&value); err != nil {
-			return err
-		}
-		if _, ok := missing[name]; !ok || string(value) == "null" {
-			return fmt.Errorf("the field %.40q is there twice, misspelt or null", name)
-		}
-		delete(missing, name)
-	}
-
-	for name := range missing {
-		return fmt.Errorf("the field %q is missing", name)
+	if len(given) > len(wanted) {
+		return errors.New(`the field "remains" is empty`)
 	}
 	return nil
 }
