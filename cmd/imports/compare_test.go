@@ -244,6 +244,25 @@ func TestAComparisonFollowsMergesAndErasures(t *testing.T) {
 	require.Equal(t, []int64{4, 1, 0}, []int64{r.Equal, r.Erased, r.Newer})
 }
 
+func TestMergedItemsWithOneIDKeepTheirOwnRows(t *testing.T) {
+	const table = "user_id,item_type,item_id,action,liked_at\neva,post,7,like,2025-01-01\neva,reel,7,unlike,2025-01-02\nian,post,x,like,2025-01-01\n"
+	data := t.TempDir()
+	imported(t, data, table, plainFlags(t)...)
+	withService(t, data, func(s *app.Service) {
+		into, err := s.Item(t.Context(), ids.Fresh, "post:x")
+		require.NoError(t, err)
+		for _, name := range []string{"post:7", "reel:7"} {
+			from, err := s.Item(t.Context(), ids.Fresh, name)
+			require.NoError(t, err)
+			_, err = s.MergeItems(t.Context(), itemmerge.Request{From: from, Into: into})
+			require.NoError(t, err)
+		}
+	})
+
+	r, _ := compared(t, data, table, cli.OK, plainFlags(t, "--compare")...)
+	require.EqualValues(t, 2, r.Equal)
+}
+
 func eraseUser(t *testing.T, data, user, into string) {
 	cfg, err := config.Load(write(t, "likectl.yaml", votes), map[string]any{"data": data})
 	require.NoError(t, err)

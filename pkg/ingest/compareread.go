@@ -107,7 +107,7 @@ func (c *Comparison) addBatch(ctx context.Context, b *batch, add func(edgeRow) e
 		// A merge keeps a like that either edge has, but only the latest of two votes.
 		rivals := c.work.reader.config.Groups[r.edge.Counter]
 		if followed[n] != r.edge && len(rivals) == 0 {
-			r.origin = 31*int64(r.edge.Item.ID) + int64(r.edge.User)
+			r.origin = likes.Edge{Item: r.edge.Item, User: r.edge.User}
 		}
 		r.edge = followed[n]
 		if err := add(r); err != nil {

@@ -20,8 +20,8 @@ const sortChunk = 1 << 17
 // edgeRow is a like or an unlike in a [Comparison].
 type edgeRow struct {
 	edge likes.Edge
-	// origin tells apart the edges that a merge has joined. It is 0 for the target's own rows.
-	origin  int64
+	// origin is the item and the user of the edge that a merge has joined to this one. It is zero for the target's own rows.
+	origin  likes.Edge
 	clock   likes.Clock
 	line    int64
 	likedAt int64 // Unix microseconds
@@ -35,7 +35,7 @@ func compareRows(a, b edgeRow) int {
 	if order := a.edge.Compare(b.edge); order != 0 {
 		return order
 	}
-	return cmp.Or(cmp.Compare(a.origin, b.origin), cmp.Compare(a.clock, b.clock), cmp.Compare(a.line, b.line))
+	return cmp.Or(a.origin.Compare(b.origin), cmp.Compare(a.clock, b.clock), cmp.Compare(a.line, b.line))
 }
 
 func encodeRow(r edgeRow) ([]byte, error) {
@@ -46,7 +46,8 @@ func encodeRow(r edgeRow) ([]byte, error) {
 	b := make([]byte, 0, 64)
 	for _, n := range [...]int64{
 		int64(r.edge.Counter), int64(r.edge.Item.Type), int64(r.edge.Item.ID), int64(r.edge.User),
-		r.origin, int64(r.clock), r.line, r.likedAt, liked,
+		int64(r.origin.Item.Type), int64(r.origin.Item.ID), int64(r.origin.User),
+		int64(r.clock), r.line, r.likedAt, liked,
 	} {
 		b = binary.AppendVarint(b, n)
 	}
@@ -66,7 +67,9 @@ func decodeRow(b []byte) (r edgeRow, _ error) {
 	r.edge.Item.Type = likes.ItemType(next())
 	r.edge.Item.ID = likes.ItemID(next())
 	r.edge.User = likes.UserID(next())
-	r.origin = next()
+	r.origin.Item.Type = likes.ItemType(next())
+	r.origin.Item.ID = likes.ItemID(next())
+	r.origin.User = likes.UserID(next())
 	r.clock = likes.Clock(next())
 	r.line = next()
 	r.likedAt = next()
