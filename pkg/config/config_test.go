@@ -334,6 +334,7 @@ func TestBadConfigurationIsRefusedAndNamed(t *testing.T) {
 	for yaml, want := range map[string]string{
 		"wirte:\n  lanes: 2\n":                       "wirte.lanes: there is no such key; the nearest is write.lanes",
 		"write:\n  lanse: 2\n":                       "write.lanse: there is no such key; the nearest is write.lanes",
+		"filter:\n  users: 0-999\n":                  "filter.users: there is no such key; it has been removed",
 		"write:\n  timeout: 5\n":                     "write.timeout: durations need a unit: 5s",
 		"write:\n  lanes: 0\n":                       "write.lanes",
 		"write:\n  lanes: 1000000000\n":              "write.lanes: want at most 64",
@@ -407,6 +408,10 @@ func TestUnknownVariablesAreRefusedAndNamed(t *testing.T) {
 	require.ErrorContains(t, err, "LIKECTL_POSTGRES_DNS: sets nothing, although it is in the environment; the nearest is LIKECTL_POSTGRES_DSN")
 	require.NotContains(t, err.Error(), "hunter2")
 	t.Setenv("LIKECTL_POSTGRES_DNS", "")
+	t.Setenv("LIKECTL_REDIS_KEY_PER_ITEM", "true")
+	_, err = Load("", nil)
+	require.ErrorContains(t, err, "LIKECTL_REDIS_KEY_PER_ITEM: sets nothing; it has been removed")
+	t.Setenv("LIKECTL_REDIS_KEY_PER_ITEM", "")
 	t.Setenv("LIKECTL_STOP_TIMEOUT", "30")
 	_, err = Load("", nil)
 	require.ErrorContains(t, err, "stop_timeout: durations need a unit: 30s")

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/agnivade/levenshtein"
-
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/spf13/viper"
 
@@ -37,10 +36,22 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 		if !slices.ContainsFunc(known, func(k string) bool {
 			return k == key || strings.HasPrefix(k, key+".") || (k == "items.types" || k == "counters") && strings.HasPrefix(key, k+".")
 		}) {
-			bad = append(bad, Problem{redactKey(key), "there is no such key; the nearest is " + nearest(key, known)})
+			bad = append(bad, Problem{redactKey(key), noSuchKey(key, known)})
 		}
 	}
 	return append(bad, strayVariables(os.Environ(), known)...)
+}
+
+// removedKeys are gone without a successor, so the nearest key would be wrong advice.
+var removedKeys = []string{"filter.users", "redis.key_per_item"}
+
+const adviceForRemoved = "it has been removed; delete it, and see the upgrade steps in CHANGELOG.md"
+
+func noSuchKey(key string, known []string) string {
+	if slices.Contains(removedKeys, key) {
+		return "there is no such key; " + adviceForRemoved
+	}
+	return "there is no such key; the nearest is " + nearest(key, known)
 }
 
 // serviceLink matches the environment variables that Kubernetes sets in every pod for each Service. For a Service
@@ -60,6 +71,8 @@ func strayVariables(env, keys []string) (bad []Problem) {
 		switch {
 		case value == "", name == secretenv.Name, !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
 			slices.Contains(known, name), slices.Contains(tests, strings.TrimPrefix(name, envPrefix+"_")), serviceLink.MatchString(e):
+		case slices.ContainsFunc(removedKeys, func(key string) bool { return variableOf(key) == name }):
+			bad = append(bad, Problem{name, "sets nothing; " + adviceForRemoved})
 		default:
 			bad = append(bad, Problem{name, "sets nothing, although it is in the environment; " + adviceForVariable(name, keys, known)})
 		}

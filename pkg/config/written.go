@@ -65,7 +65,7 @@ func (w written) set(assignment string) error {
 		return likes.Errorf(likes.ErrInvalid, "--set wants KEY=VALUE, such as redis.addrs=127.0.0.1:6379")
 	}
 	if !slices.Contains(allKeys(), key) {
-		return likes.Errorf(likes.ErrInvalid, "--set %s: there is no such key; the nearest is %s", redactKey(key), nearest(key, allKeys()))
+		return likes.Errorf(likes.ErrInvalid, "--set %s: %s", redactKey(key), noSuchKey(key, allKeys()))
 	}
 	t := typeOfKey(key)
 	value, err := structures(nil, t, text)
