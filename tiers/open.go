@@ -9,7 +9,6 @@ import (
 
 	"likectl/pkg/clock"
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
 	"likectl/pkg/fromlog"
 	"likectl/pkg/hot"
 	"likectl/pkg/ladder"
@@ -51,9 +50,9 @@ type Tier struct {
 	// People erases and merges users directly in the stores. Erasures does the same, but delays a merge until the user's
 	// writes in the log are applied.
 	People   People
-	Erasures erase.Store
+	Erasures store.Eraser
 	// LocalErasures is like Erasures, but works in any region. It is for replicating the home region's erasures.
-	LocalErasures erase.Store
+	LocalErasures store.Eraser
 
 	// Backends holds the circuit breaker of each backend. Package ladder runs their health probes.
 	Backends []*ladder.Backend
@@ -185,7 +184,7 @@ func (t *Tier) exposeStore() {
 
 // composeErasures lets a merge wait for the log and follow the rules, and an erasure begin in the home region.
 func (t *Tier) composeErasures() {
-	var erasures erase.Store = t.People
+	var erasures store.Eraser = t.People
 	if t.cfg.Needs().Log {
 		erasures = t.merges()
 	}

@@ -144,6 +144,7 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, filters edgefilt
 		s.ledgers = append(s.ledgers, l)
 		b.Clusters[i].Sets = l
 		b.Clusters[i].Database = l
+		b.Clusters[i].EdgeStore = l
 		b.Clusters[i].Guard = splitledger.DatabaseGuard{Guard: ladder.OrTrusted(b.Clusters[i].Guard)}
 	}
 

@@ -59,7 +59,7 @@ func byFolder(data string) config.Config {
 	return cfg
 }
 
-func eraseUser(t *testing.T, s erase.Store, user likes.UserID) erase.Summary {
+func eraseUser(t *testing.T, s store.Eraser, user likes.UserID) erase.Summary {
 	t.Helper()
 	work, err := erase.New(s, erase.Config{Users: []likes.UserID{user}, PerSecond: erase.MaxPerSecond}, func(likes.UserID, store.Erasure) error { return nil })
 	require.NoError(t, err)

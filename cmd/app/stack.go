@@ -39,7 +39,7 @@ func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
 	to.Ladder.AlsoReport(s.providerStatus(time.Now()))
 	st := &stack{s, to, erase.NewWorker(receipts)}
 	if waiting := to.Tier.Stores.Spool; waiting != nil {
-		st.erasures.Registry = spool.Erasures{Registry: receipts, Spool: waiting}
+		st.erasures.Registry = spoolErasures{Registry: receipts, Spool: waiting}
 	}
 	to.Admin = st.adminHandler()
 	to.StartWorkers = st.startWorkers

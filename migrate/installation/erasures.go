@@ -42,11 +42,11 @@ func (t *Tier) guardErasures(copies *derived.Copies) {
 
 // checkedErasures refuses to begin an erasure or a merge that this process could not complete.
 type checkedErasures struct {
-	erase.Store
+	store.Eraser
 	t *Tier
 }
 
-// BeginErase implements [erase.Store].
+// BeginErase implements [store.Eraser].
 func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	// A region may have joined since this server started.
 	if err := e.t.CheckRegions(ctx, false); err != nil {
@@ -57,7 +57,7 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 			return err
 		}
 	}
-	return e.Store.BeginErase(ctx, users, into)
+	return e.Eraser.BeginErase(ctx, users, into)
 }
 
 func (e checkedErasures) prepareMerge(ctx context.Context) error {
@@ -79,7 +79,7 @@ func (e checkedErasures) prepareMerge(ctx context.Context) error {
 	return e.t.backlogs.AwaitUpstream(ctx)
 }
 
-// StepErase implements [erase.Store].
+// StepErase implements [store.Eraser].
 func (e checkedErasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	s, err := e.erasureStore()
 	if err != nil {
@@ -88,7 +88,7 @@ func (e checkedErasures) StepErase(ctx context.Context, user likes.UserID, limit
 	return s.StepErase(ctx, user, limit)
 }
 
-// Remains implements [erase.Store].
+// Remains implements [store.Eraser].
 func (e checkedErasures) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
 	s, err := e.erasureStore()
 	if err != nil {
@@ -99,9 +99,9 @@ func (e checkedErasures) Remains(ctx context.Context, user likes.UserID) (store.
 
 // erasureStore returns the store to erase from. During a migration between tiers 3 and 4, each tier has a copy of the edges. The
 // result is then the store of tier 4, which erases from the two copies.
-func (e checkedErasures) erasureStore() (erase.Store, error) {
+func (e checkedErasures) erasureStore() (store.Eraser, error) {
 	if r := e.t.Migration(); e.t.Side.Needs().Registers || !r.BothOpen() || !r.Copies() || r.Exclusive() {
-		return e.Store, nil
+		return e.Eraser, nil
 	}
 	if t := e.t.local.striped.Load(); t != nil {
 		return t.Erasures, nil

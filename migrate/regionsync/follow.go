@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"likectl/migrate/copier"
-	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -64,7 +63,7 @@ func clockOf(ctx context.Context, s *tier5.Stores) (time.Time, error) {
 type follower struct {
 	own      *tier5.Stores
 	home     *tier5.Peer
-	erasures erase.Store
+	erasures store.Eraser
 
 	catalog  *copier.Copier // nil until the home region has responded
 	topology tier5.Topology

@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
+	"likectl/pkg/store"
 	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
@@ -45,7 +46,7 @@ func TestAnErasureGetsItsReceiptBehindASlowLink(t *testing.T) {
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	serve := func(s, peer *tier5.Stores) erase.Store {
+	serve := func(s, peer *tier5.Stores) store.Eraser {
 		regions := tier5.NewRegions(s, topology.Regions, func(string) *tier5.Peer { return following(s, peer).home })
 		w := &Workers{
 			Own: s, Peers: regions.Peers(), Home: regions.View().HomePeer, Probes: storetest.NewMemoryLog(1), Erasures: regions.Databases(), EraseRate: 1000,

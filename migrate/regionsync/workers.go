@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/erase"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/mirror"
 	"likectl/pkg/pace"
@@ -57,7 +56,7 @@ type Workers struct {
 	// Monitor is a running monitor of Probes. If it is nil, the workers start their own.
 	Monitor *mirror.Monitor
 	// Erasures holds this region's erasures. EraseRate limits them, in rows per second.
-	Erasures  erase.Store
+	Erasures  store.Eraser
 	EraseRate int
 	Publisher *tier5.Publisher
 	// Leads says whether this process is the region's leader.

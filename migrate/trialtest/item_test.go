@@ -15,7 +15,6 @@ import (
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/memory"
-	"likectl/pkg/preload"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
@@ -109,7 +108,7 @@ func testPostgres(t *testing.T) {
 	db := postgresStore(t)
 	items := testSQLStore(t, db)
 	// The name makes the statement a union.
-	page, err := db.Preload(t.Context(), preload.Query{RowQuery: visibility.RowQuery{Items: keysOf(items)}, Names: []int64{1}})
+	page, err := db.Preload(t.Context(), store.PreloadQuery{RowQuery: visibility.RowQuery{Items: keysOf(items)}, Names: []int64{1}})
 	require.NoError(t, err)
 	require.ElementsMatch(t, items, page.Items, "Preload")
 

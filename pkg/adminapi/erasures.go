@@ -186,12 +186,12 @@ func handle[Request, Answer any](h *Handler, call string, do func(context.Contex
 
 var _ erase.Registry = (*Client)(nil)
 
-// BeginErase implements [erase.Store].
+// BeginErase implements [store.Eraser].
 func (c *Client) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	return c.call(ctx, http.MethodPost, pathErasures+callBegin, beginRequest{userIDs(users), int64(into)}, &beginAnswer{})
 }
 
-// StepErase implements [erase.Store].
+// StepErase implements [store.Eraser].
 func (c *Client) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	var answer erasure
 	if err := c.call(ctx, http.MethodPost, pathErasures+callStep, erasureRequest{User: int64(user), Limit: limit}, &answer); err != nil {
@@ -200,7 +200,7 @@ func (c *Client) StepErase(ctx context.Context, user likes.UserID, limit int) (s
 	return answer.store()
 }
 
-// Erasure implements [erase.Store].
+// Erasure implements [store.Eraser].
 func (c *Client) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error) {
 	answer, err := postJSON[recordAnswer](ctx, c, pathErasures+callRecord, erasureRequest{User: int64(user)})
 	if err != nil || answer.Record == nil {
@@ -210,13 +210,13 @@ func (c *Client) Erasure(ctx context.Context, user likes.UserID) (store.Erasure,
 	return e, err == nil, err
 }
 
-// Unfinished implements [erase.Store].
+// Unfinished implements [store.Eraser].
 func (c *Client) Unfinished(ctx context.Context, limit int) ([]likes.UserID, error) {
 	answer, err := postJSON[unfinishedAnswer](ctx, c, pathErasures+callUnfinished, unfinishedRequest{limit})
 	return usersOf(answer.Users), err
 }
 
-// Remains implements [erase.Store].
+// Remains implements [store.Eraser].
 func (c *Client) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
 	answer, err := postJSON[remainsAnswer](ctx, c, pathErasures+callRemains, erasureRequest{User: int64(user)})
 	return store.Remains(answer), err

@@ -49,7 +49,7 @@ func TestNoReceiptWhileACopyNamesTheUser(t *testing.T) {
 }
 
 // absentRegion is a store whose erasures wait for ever.
-type absentRegion struct{ erase.Store }
+type absentRegion struct{ store.Eraser }
 
 func (a absentRegion) StepErase(ctx context.Context, user likes.UserID, _ int) (store.Erasure, error) {
 	at, _, err := a.Erasure(ctx, user)

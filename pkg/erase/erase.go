@@ -44,15 +44,6 @@ const (
 	busyOneIn = 3
 )
 
-// Store is the part of [store.People] that this package uses.
-type Store interface {
-	BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error
-	StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error)
-	Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error)
-	Unfinished(ctx context.Context, limit int) ([]likes.UserID, error)
-	Remains(ctx context.Context, user likes.UserID) (store.Remains, error)
-}
-
 // Config says who is erased and how fast.
 type Config struct {
 	// Users must hold between 1 and MaxUsers distinct users.
@@ -100,7 +91,7 @@ func (s Summary) Rows() int64 { return s.Removed.Edges + s.Removed.Tombstones + 
 
 // Work erases or merges a list of users. It cannot be reused after Run.
 type Work struct {
-	store  Store
+	store  store.Eraser
 	config Config
 	ended  func(likes.UserID, store.Erasure) error
 	pacer  *pace.Pacer
@@ -113,7 +104,7 @@ type Work struct {
 
 // New returns a Work that is ready to run, or ErrInvalid. Run calls the callback for every user whose erasure is
 // finished, even if an earlier run finished it. An error from the callback stops the run.
-func New(s Store, c Config, ended func(likes.UserID, store.Erasure) error) (*Work, error) {
+func New(s store.Eraser, c Config, ended func(likes.UserID, store.Erasure) error) (*Work, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
@@ -263,7 +254,7 @@ func (w *Work) count(before, now store.Erasure) int {
 }
 
 // Resume completes all unfinished erasures, whichever process began them. It calls the callback for each user.
-func Resume(ctx context.Context, s Store, perSecond int, ended func(likes.UserID, store.Erasure) error) (Summary, error) {
+func Resume(ctx context.Context, s store.Eraser, perSecond int, ended func(likes.UserID, store.Erasure) error) (Summary, error) {
 	var all Summary
 	for {
 		var users []likes.UserID

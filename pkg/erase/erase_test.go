@@ -49,7 +49,7 @@ func edge(item int, u likes.UserID) likes.Edge {
 
 func nobody(likes.UserID, store.Erasure) error { return nil }
 
-func run(t *testing.T, s erase.Store, c erase.Config) (erase.Summary, error) {
+func run(t *testing.T, s store.Eraser, c erase.Config) (erase.Summary, error) {
 	t.Helper()
 	w, err := erase.New(s, c, nobody)
 	require.NoError(t, err)
@@ -77,7 +77,7 @@ func exact(t *testing.T, s *sqlite.Store, items int, want int64) {
 	}
 }
 
-func registry(t *testing.T, s erase.Store, secret byte) *erase.Local {
+func registry(t *testing.T, s store.Eraser, secret byte) *erase.Local {
 	t.Helper()
 	l, err := erase.NewLocal(s, erase.ReceiptConfig{
 		Secret: slices.Repeat([]byte{secret}, 32), Store: "sqlite", LogRetention: time.Hour, BackupRetention: 30 * 24 * time.Hour,
@@ -118,13 +118,13 @@ func TestAnErasedUserIsGoneAndASecondRunChangesNothing(t *testing.T) {
 
 // late ends the context once the given number of steps are done.
 type late struct {
-	erase.Store
+	store.Eraser
 	steps int
 	stop  context.CancelFunc
 }
 
 func (l *late) StepErase(ctx context.Context, u likes.UserID, limit int) (store.Erasure, error) {
-	e, err := l.Store.StepErase(ctx, u, limit)
+	e, err := l.Eraser.StepErase(ctx, u, limit)
 	if l.steps--; l.steps == 0 {
 		l.stop()
 	}
@@ -220,11 +220,11 @@ func TestVerifyFindsWhatCameBack(t *testing.T) {
 
 // slow is a store of some rows that takes its time for each.
 type slow struct {
-	erase.Store // not called
-	rows        int
-	per         time.Duration
-	limits      []int
-	fail        int
+	store.Eraser // not called
+	rows         int
+	per          time.Duration
+	limits       []int
+	fail         int
 }
 
 func (s *slow) BeginErase(context.Context, []likes.UserID, likes.UserID) error { return s.flaky() }

@@ -71,10 +71,10 @@ func TestAReceiptThatWasChangedIsFound(t *testing.T) {
 }
 
 // more is a store whose record says that more was erased.
-type more struct{ erase.Store }
+type more struct{ store.Eraser }
 
 func (m more) Erasure(ctx context.Context, u likes.UserID) (store.Erasure, bool, error) {
-	e, begun, err := m.Store.Erasure(ctx, u)
+	e, begun, err := m.Eraser.Erasure(ctx, u)
 	e.Edges++
 	return e, begun, err
 }

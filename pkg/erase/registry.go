@@ -14,7 +14,7 @@ import (
 // Registry manages a store's erasures and receipts. [Local] implements it by using the store directly. The admin client
 // implements it by calling a running server.
 type Registry interface {
-	Store
+	store.Eraser
 	// Receipt returns the receipt for a user's erasure. It returns ErrNotFound if no erasure has begun, and ErrNotYet
 	// if the erasure is not finished, or if a derived copy still names the user after a wait.
 	Receipt(ctx context.Context, user likes.UserID) (Receipt, error)
@@ -33,14 +33,14 @@ type Finding struct {
 
 // Local is a [Registry] that uses a store directly.
 type Local struct {
-	Store
+	store.Eraser
 	signer *signer
 }
 
 var _ Registry = (*Local)(nil)
 
 // NewLocal returns a registry for the store. It returns ErrInvalid for a bad configuration.
-func NewLocal(s Store, c ReceiptConfig) (*Local, error) {
+func NewLocal(s store.Eraser, c ReceiptConfig) (*Local, error) {
 	signer, err := newSigner(c)
 	if err != nil {
 		return nil, err

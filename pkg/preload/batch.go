@@ -17,13 +17,13 @@ import (
 type batch struct {
 	cfg        *Config
 	wants      []Want
-	statements []statement // one for each database
-	counts     Query       // the tier divides these among the databases
+	statements []statement        // one for each database
+	counts     store.PreloadQuery // the tier divides these among the databases
 }
 
 // statement is one database's part of a batch.
 type statement struct {
-	query Query
+	query store.PreloadQuery
 	names []ids.Name
 	answer
 
@@ -87,14 +87,14 @@ func (b *batch) addItem(w *Want, asked parts) parts {
 		asked.facts = true
 	}
 	if w.Counts && !asked.counts {
-		b.counts.Counted = append(b.counts.Counted, &Counted{Item: w.Item})
+		b.counts.Counted = append(b.counts.Counted, &store.PreloadItem{Item: w.Item})
 		asked.counts = true
 	}
 	return asked
 }
 
 // run runs the statements concurrently, and caches the primaries' rows.
-func (b *batch) run(ctx context.Context, read func(Database, context.Context, Query, time.Duration) answer) {
+func (b *batch) run(ctx context.Context, read func(Database, context.Context, store.PreloadQuery, time.Duration) answer) {
 	// Each cache records its state before the statement, so that it notices changes during the statement.
 	keepCounts := b.expectCounts()
 	for n := range b.statements {

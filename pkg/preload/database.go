@@ -11,12 +11,13 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
 
 // Database holds the sources of one database's rows. Breaker and Replica may be nil.
 type Database struct {
-	Primary Source
+	Primary store.Preloader
 	Breaker ladder.Guard
 	Replica Replica
 
@@ -25,7 +26,7 @@ type Database struct {
 
 // Replica is the source that answers while its primary does not.
 type Replica interface {
-	Source
+	store.Preloader
 	// Usable reports whether the replica is up, and close enough to its primary.
 	Usable() bool
 	// Complete returns the time up to which it has all commits.
@@ -34,7 +35,7 @@ type Replica interface {
 
 // answer is the outcome of one statement.
 type answer struct {
-	rows Rows
+	rows store.PreloadRows
 	// err is set unless the primary has answered. If replicated is true, the rows are the replica's.
 	err        error
 	replicated bool
@@ -59,11 +60,11 @@ var errReplicated = likes.Errorf(likes.ErrUnavailable, "the database is down or 
 
 // read asks the primary, and also the replica if the primary fails or has used a tenth of the timeout. The tier asks the
 // replica for counts, since it must compare them with its caches.
-func (d Database) read(ctx context.Context, q Query, timeout time.Duration) answer {
+func (d Database) read(ctx context.Context, q store.PreloadQuery, timeout time.Duration) answer {
 	if d.Replica == nil || !d.Replica.Usable() {
 		return d.readPrimary(ctx, q, timeout)
 	}
-	own := q.withOwnCounts() // the primary may answer after this call
+	own := withOwnCounts(q) // the primary may answer after this call
 	primary := func(ctx context.Context) (answer, error) {
 		a := d.readPrimary(ctx, own, timeout)
 		if a.outage() {
@@ -75,7 +76,7 @@ func (d Database) read(ctx context.Context, q Query, timeout time.Duration) answ
 		ctx, cancel := context.WithTimeout(ctx, d.limit(timeout))
 		defer cancel()
 		complete := d.Replica.Complete()
-		rows, err := d.Replica.Preload(ctx, Query{Names: q.Names, RowQuery: q.RowQuery})
+		rows, err := d.Replica.Preload(ctx, store.PreloadQuery{Names: q.Names, RowQuery: q.RowQuery})
 		return answer{rows: rows, err: errReplicated, replicated: true, complete: complete}, err
 	}
 	a, err := retry.Hedge(ctx, timeout/10, primary, replica)
@@ -91,7 +92,7 @@ func (d Database) read(ctx context.Context, q Query, timeout time.Duration) answ
 }
 
 // withOwnCounts returns a copy of q that receives its counts separately.
-func (q Query) withOwnCounts() Query {
+func withOwnCounts(q store.PreloadQuery) store.PreloadQuery {
 	q.Counted = slices.Clone(q.Counted)
 	for i, c := range q.Counted {
 		q.Counted[i] = new(*c)
@@ -106,7 +107,7 @@ func (d Database) silentFor(period time.Duration) bool {
 }
 
 // readPrimary gives up on a hung server at the limit. It goes on waiting for a busy one, which answers other pages.
-func (d Database) readPrimary(ctx context.Context, q Query, timeout time.Duration) (a answer) {
+func (d Database) readPrimary(ctx context.Context, q store.PreloadQuery, timeout time.Duration) (a answer) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	limit := d.limit(timeout)

@@ -16,6 +16,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/memory"
 	"likectl/pkg/preload"
+	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 )
 
@@ -28,11 +29,11 @@ type coldDatabase struct {
 
 func (d coldDatabase) SpareReads() coalesce.Spares { return d.spares }
 
-func (d coldDatabase) Preload(_ context.Context, q preload.Query) (preload.Rows, error) {
+func (d coldDatabase) Preload(_ context.Context, q store.PreloadQuery) (store.PreloadRows, error) {
 	if q.BlocksOf[0] <= d.slowUsers {
 		time.Sleep(time.Second)
 	}
-	return preload.Rows{}, nil
+	return store.PreloadRows{}, nil
 }
 
 func TestAHeldStatementDoesNotDelayAnotherPage(t *testing.T) {

@@ -28,44 +28,12 @@ const (
 	defaultTimeout = 5 * time.Second
 )
 
-// Query asks for the rows that some pages lack.
-type Query struct {
-	Names []int64
-	visibility.RowQuery
-	// Counters are read for each item in Counted.
-	Counters []likes.Counter
-	Counted  []*Counted
-	// Topic is set from tier 3 on, and Striped from tier 4 on. They decide where counts and their versions are stored.
-	Topic   string
-	Striped bool
-}
-
-// Counted is an item whose counts are wanted.
-type Counted struct {
-	likes.Item
-	Database, Partition int
-	// Values receives the counts, in the order of Query.Counters. It is set to nil if they could not be read.
-	Values []store.CellValue
-}
-
-// Rows holds the text ids and catalog rows that exist, in any order.
-type Rows struct {
-	Names []ids.Entry
-	Items []visibility.Item
-	Ties  []visibility.Tie
-}
-
-// Source is a store that answers a query with one statement for each database.
-type Source interface {
-	Preload(ctx context.Context, q Query) (Rows, error)
-}
-
 // Counts is a service that caches counts.
 type Counts interface {
 	// Near returns the cache and its current generation.
 	Near() (counts *near.Counts, generation int64)
 	// ExpectCounts completes a query that is about to run. The returned function caches the results.
-	ExpectCounts(q *Query) (keep func())
+	ExpectCounts(q *store.PreloadQuery) (keep func())
 }
 
 // Config names a loader's sources and caches. Names and Counts may be nil.

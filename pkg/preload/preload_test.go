@@ -32,7 +32,7 @@ type catalog struct {
 	during     func() // runs inside a statement
 }
 
-func (c *catalog) Preload(_ context.Context, q preload.Query) (rows preload.Rows, _ error) {
+func (c *catalog) Preload(_ context.Context, q store.PreloadQuery) (rows store.PreloadRows, _ error) {
 	if c.statements++; c.during != nil {
 		c.during()
 	}
@@ -53,7 +53,7 @@ func uncached(guard *visibility.Guard, items []likes.Item) []likes.Item {
 	return slices.DeleteFunc(slices.Clone(items), func(item likes.Item) bool { return !check.LacksItem(item) })
 }
 
-func (c *catalog) ExpectCounts(q *preload.Query) func() {
+func (c *catalog) ExpectCounts(q *store.PreloadQuery) func() {
 	return func() {
 		for _, item := range q.Counted {
 			for _, counter := range q.Counters {

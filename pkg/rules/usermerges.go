@@ -8,32 +8,31 @@ import (
 	"slices"
 	"sync"
 
-	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
 // UserMerges wraps an erasure store, so that merging users also resolves conflicting votes. The target user keeps at
 // most one vote per group on each item.
-func (w *Writer) UserMerges(erasures erase.Store) erase.Store {
+func (w *Writer) UserMerges(erasures store.Eraser) store.Eraser {
 	if len(w.Groups) == 0 {
 		return erasures
 	}
-	return &userMerges{Store: erasures, writer: w}
+	return &userMerges{Eraser: erasures, writer: w}
 }
 
 // userMerges resolves conflicting votes after a merge has moved all edges, but before the merge's final step. That
 // step removes the target user's id from the merge record. If conflicts were resolved only afterwards, a crash in
 // between would lose the id of the user who has them.
 type userMerges struct {
-	erase.Store
+	store.Eraser
 	writer *Writer
 	// edgesLeft maps each user being merged to the number of edges left to move, as an int64. It avoids
 	// counting them before every step.
 	edgesLeft sync.Map
 }
 
-// StepErase implements [erase.Store].
+// StepErase implements [store.Eraser].
 func (u *userMerges) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	before, _, err := u.Erasure(ctx, user)
 	if err == nil && before.Into != 0 {
@@ -42,7 +41,7 @@ func (u *userMerges) StepErase(ctx context.Context, user likes.UserID, limit int
 	if err != nil {
 		return store.Erasure{}, err
 	}
-	after, err := u.Store.StepErase(store.WithVotes(ctx, slices.Collect(maps.Keys(u.writer.Groups))), user, limit)
+	after, err := u.Eraser.StepErase(store.WithVotes(ctx, slices.Collect(maps.Keys(u.writer.Groups))), user, limit)
 	if err != nil || before.Into == 0 || after.Finished.IsZero() {
 		return after, err
 	}

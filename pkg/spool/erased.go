@@ -2,11 +2,9 @@ package spool
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"time"
 
-	"likectl/pkg/erase"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -21,30 +19,6 @@ const (
 	// forgetStep is the number of users that forgetErased checks per batch.
 	forgetStep = 1000
 )
-
-// Erasures wraps an erasure store, so that erasing a user also clears the local spool.
-type Erasures struct {
-	erase.Registry
-	Spool *Spool
-}
-
-// BeginErase implements [erase.Store]. It also deletes the users' spooled entries, because the store would now
-// reject them. A merge, however, may first wait for the user's earlier operations to be applied. If the merge is
-// still waiting, the entries are kept.
-func (e Erasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
-	if err := e.Registry.BeginErase(ctx, users, into); err != nil {
-		return err
-	}
-	if into != 0 {
-		if at, _, err := e.Erasure(ctx, users[0]); err != nil || at.Begun.IsZero() {
-			return err
-		}
-	}
-	if _, err := e.Spool.DeleteUsers(ctx, users); err != nil {
-		return fmt.Errorf("the erasures are recorded, and operations of the users may be left in this instance's spool: %w", err)
-	}
-	return nil
-}
 
 // ForgetErased periodically deletes the rejected entries of users that another
 // process has erased. It runs until the context ends.

@@ -48,3 +48,18 @@ type Registers interface {
 	// Ping checks that the store responds.
 	Ping(ctx context.Context) error
 }
+
+// ScreenedEdge is an edge that a Bloom filter was asked about. If MayExist is set, it must be read with [Ledger.EdgesAt].
+type ScreenedEdge struct {
+	EdgeAt
+	MayExist bool
+}
+
+// StoredOffsets follows how far the edge store has the log. That may be one window less than the database has counted.
+type StoredOffsets struct {
+	// Next holds, for each partition, an offset below which the edge store has every write.
+	Next []int64
+	// Epoch and Counted are the database's epoch and offsets at the last update.
+	Epoch   likes.Epoch
+	Counted []int64
+}

@@ -24,7 +24,7 @@ func (s *Service) Near() (*near.Counts, int64) {
 }
 
 // ExpectCounts implements [preload.Counts].
-func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
+func (s *Service) ExpectCounts(q *store.PreloadQuery) (keep func()) {
 	began := time.Now()
 	asOf := s.clock.Time().UnixMicro()
 	return func() {

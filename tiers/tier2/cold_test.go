@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/batch"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
-	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/tiers/simtest"
 	"likectl/tiers/tier2"
@@ -26,8 +25,8 @@ func TestCompare_ReachesCountsThatAreOnlyInMemory(t *testing.T) {
 			return reader.Counts(t.Context(), likes.Likes, []likes.Item{item(1)}, nil)[0].N
 		}
 		<-time.After(10 * time.Second)
-		wrong := &preload.Counted{Item: item(1), Values: []store.CellValue{{Epoch: old.world.epoch, N: 9}}}
-		reader.ExpectCounts(&preload.Query{Counters: []likes.Counter{likes.Likes}, Counted: []*preload.Counted{wrong}})()
+		wrong := &store.PreloadItem{Item: item(1), Values: []store.CellValue{{Epoch: old.world.epoch, N: 9}}}
+		reader.ExpectCounts(&store.PreloadQuery{Counters: []likes.Counter{likes.Likes}, Counted: []*store.PreloadItem{wrong}})()
 		require.EqualValues(t, 9, later())
 		_, err := other.Compare(t.Context(), []store.Key{{Counter: likes.Likes, Item: item(1)}}, false)
 		require.NoError(t, err)

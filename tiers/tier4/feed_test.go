@@ -24,6 +24,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/preload"
 	"likectl/pkg/spool"
+	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/version"
@@ -51,7 +52,7 @@ func counted(ctx context.Context, call string) context.Context {
 
 type countedDatabase struct{ *postgres.Store }
 
-func (d countedDatabase) Preload(ctx context.Context, q preload.Query) (preload.Rows, error) {
+func (d countedDatabase) Preload(ctx context.Context, q store.PreloadQuery) (store.PreloadRows, error) {
 	return d.Store.Preload(counted(ctx, "preload"), q)
 }
 

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
@@ -84,10 +83,10 @@ func (w *waits) count(user likes.UserID, pending []string) (int64, error) {
 
 // Erasures returns a store that begins erasures in the home region. The store reports an erasure as finished only once
 // every region has confirmed it. An erasure receipt or a status check therefore covers all regions.
-func (r *Regions) Erasures(own erase.Store) erase.Store { return &erasures{Store: own, regions: r} }
+func (r *Regions) Erasures(own store.Eraser) store.Eraser { return &erasures{Eraser: own, regions: r} }
 
 type erasures struct {
-	erase.Store
+	store.Eraser
 	regions *Regions
 	waits   waits
 }
@@ -102,18 +101,18 @@ func (e *erasures) BeginErase(ctx context.Context, users []likes.UserID, into li
 				return err
 			}
 		}
-		return e.Store.BeginErase(ctx, users, into)
+		return e.Eraser.BeginErase(ctx, users, into)
 	})
 }
 
 func (e *erasures) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error) {
-	at, begun, err := e.Store.Erasure(ctx, user)
+	at, begun, err := e.Eraser.Erasure(ctx, user)
 	e.confirm(ctx, user, &at)
 	return at, begun, err
 }
 
 func (e *erasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
-	at, err := e.Store.StepErase(ctx, user, limit)
+	at, err := e.Eraser.StepErase(ctx, user, limit)
 	if err == nil {
 		_, err = e.waits.count(user, e.confirm(ctx, user, &at))
 	}

@@ -13,7 +13,6 @@ import (
 	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/internal/copies"
 	"likectl/pkg/changes"
-	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -99,14 +98,14 @@ func (d *Copies) inAllRegions(ctx context.Context, f func(*copies.Region) error)
 }
 
 // Preparing returns a store that calls [copies.Region.BeforeErase] before this process takes its first step in an erasure.
-func (d *Copies) Preparing(s erase.Store) erase.Store { return preparedErasures{s, d} }
+func (d *Copies) Preparing(s store.Eraser) store.Eraser { return preparedErasures{s, d} }
 
 type preparedErasures struct {
-	erase.Store
+	store.Eraser
 	d *Copies
 }
 
-// StepErase implements [erase.Store].
+// StepErase implements [store.Eraser].
 func (e preparedErasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if _, done := e.d.prepared.Load(user); !done {
 		own, err := e.d.inOwnRegion(ctx)
@@ -118,7 +117,7 @@ func (e preparedErasures) StepErase(ctx context.Context, user likes.UserID, limi
 		}
 		e.d.prepared.Store(user, true)
 	}
-	at, err := e.Store.StepErase(ctx, user, limit)
+	at, err := e.Eraser.StepErase(ctx, user, limit)
 	if !at.Finished.IsZero() {
 		e.d.prepared.Delete(user)
 	}

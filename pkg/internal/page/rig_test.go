@@ -49,7 +49,7 @@ func (s *server) Complete() time.Time { return s.copied }
 
 func (s *server) Usable() bool { return !s.down.Load() }
 
-func (s *server) Preload(ctx context.Context, q preload.Query) (rows preload.Rows, _ error) {
+func (s *server) Preload(ctx context.Context, q store.PreloadQuery) (rows store.PreloadRows, _ error) {
 	if err := retry.Sleep(ctx, time.Duration(s.delay.Swap(0))); err != nil {
 		return rows, likes.ErrUnavailable
 	}
@@ -91,12 +91,12 @@ func (s *server) catalog(q visibility.RowQuery) (items []visibility.Item, ties [
 }
 
 func (s *server) CatalogRows(ctx context.Context, q visibility.RowQuery) ([]visibility.Item, []visibility.Tie, error) {
-	rows, err := s.Preload(ctx, preload.Query{RowQuery: q})
+	rows, err := s.Preload(ctx, store.PreloadQuery{RowQuery: q})
 	return rows.Items, rows.Ties, err
 }
 
 func (s *server) Names(ctx context.Context, keys []int64) ([]ids.Entry, error) {
-	rows, err := s.Preload(ctx, preload.Query{Names: keys})
+	rows, err := s.Preload(ctx, store.PreloadQuery{Names: keys})
 	return rows.Names, err
 }
 
@@ -173,7 +173,7 @@ func (*tier) Changes(context.Context, string) ([]store.Key, string, bool, error)
 	return nil, "", true, nil
 }
 
-func (s *tier) ExpectCounts(q *preload.Query) func() {
+func (s *tier) ExpectCounts(q *store.PreloadQuery) func() {
 	began := time.Now()
 	return func() {
 		for _, c := range q.Counted {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/datadir"
+	"likectl/pkg/likectl"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/likesqlite"
 )
@@ -50,3 +51,5 @@ func TestALostWALIsRefused(t *testing.T) {
 	_, err = inprocess.Open(t.Context(), likesqlite.Folder(crashed), inprocess.Options{})
 	require.ErrorContains(t, err, "likes.db-wal was lost")
 }
+
+var post = likectl.Item{Type: "post", ID: "7"}

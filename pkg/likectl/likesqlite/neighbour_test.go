@@ -32,8 +32,6 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-var post = likectl.Item{Type: "post", ID: "7"}
-
 const countLikes = "select count(*) from likectl_likes"
 
 func readOnly(dir string) string { return "file:" + datadir.DatabaseIn(dir) + "?mode=ro" }

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/preload"
+	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 )
 
@@ -28,7 +28,7 @@ select u, f.*, null, null, true, null from unnest($4::bigint[]) as u cross join 
 
 // CatalogRows implements [visibility.RowSource] with one statement.
 func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items []visibility.Item, ties []visibility.Tie, err error) {
-	var rows preload.Rows
+	var rows store.PreloadRows
 	err = s.read(ctx, "read items, blocks and follows", catalogRowsStatement,
 		func(p *params) { encodeRowQuery(p, q, s.divided.Load()) }, func(v [][]byte) { addCatalogRow(&rows, v) })
 	return rows.Items, rows.Ties, err
@@ -42,7 +42,7 @@ func encodeRowQuery(p *params, q visibility.RowQuery, divided bool) {
 	p.bool(divided)
 }
 
-func addCatalogRow(to *preload.Rows, v [][]byte) {
+func addCatalogRow(to *store.PreloadRows, v [][]byte) {
 	if v[3] != nil {
 		to.Items = append(to.Items, decodeItemRow(v))
 		return

@@ -11,7 +11,6 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/preload"
 	"likectl/pkg/store"
 )
 
@@ -97,9 +96,9 @@ func (b branches) statement() string {
 	}
 }
 
-// Preload implements [preload.Source].
-func (s *Store) Preload(ctx context.Context, q preload.Query) (preload.Rows, error) {
-	r := preloaded{Query: q}
+// Preload implements [store.Preloader].
+func (s *Store) Preload(ctx context.Context, q store.PreloadQuery) (store.PreloadRows, error) {
+	r := preloaded{PreloadQuery: q}
 	with := r.branches()
 	if with == 0 {
 		return r.rows, nil
@@ -123,8 +122,8 @@ func (s *Store) Preload(ctx context.Context, q preload.Query) (preload.Rows, err
 
 // preloaded collects the results of preloadSQL.
 type preloaded struct {
-	preload.Query
-	rows    preload.Rows
+	store.PreloadQuery
+	rows    store.PreloadRows
 	offsets map[int]int64
 	epoch   likes.Epoch
 }
@@ -171,7 +170,7 @@ func (r *preloaded) partitions() []int {
 
 // begin starts an attempt, and discards the rows of an earlier one.
 func (r *preloaded) begin(on session) {
-	if r.epoch, r.rows = on.epoch, (preload.Rows{}); r.versionsAreOffsets() {
+	if r.epoch, r.rows = on.epoch, (store.PreloadRows{}); r.versionsAreOffsets() {
 		r.offsets = map[int]int64{}
 	}
 	for _, c := range r.Counted {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 )
@@ -52,8 +51,8 @@ func (r *Replica) MixedRegisters(ctx context.Context, edges []likes.Edge, out []
 	return r.s.MixedRegisters(ctx, edges, out)
 }
 
-// Preload implements [preload.Source].
-func (r *Replica) Preload(ctx context.Context, q preload.Query) (preload.Rows, error) {
+// Preload implements [store.Preloader].
+func (r *Replica) Preload(ctx context.Context, q store.PreloadQuery) (store.PreloadRows, error) {
 	return r.s.Preload(ctx, q)
 }
 

@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
-	"likectl/pkg/preload"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
@@ -63,7 +62,7 @@ type Shared interface {
 	slots.Database
 	store.SlotMover
 	store.TopicTurns
-	preload.Source
+	store.Preloader
 
 	JournalPolls() *journal.History
 	Standing(ctx context.Context) (postgres.Standing, error)

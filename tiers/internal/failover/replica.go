@@ -9,7 +9,6 @@ import (
 
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
@@ -105,7 +104,7 @@ func (r *Replica) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 }
 
 // Preload calls [postgres.Replica.Preload].
-func (r *Replica) Preload(ctx context.Context, q preload.Query) (rows preload.Rows, err error) {
+func (r *Replica) Preload(ctx context.Context, q store.PreloadQuery) (rows store.PreloadRows, err error) {
 	err = r.Do(ctx, func(ctx context.Context) error {
 		rows, err = r.Server.Preload(ctx, q)
 		return err

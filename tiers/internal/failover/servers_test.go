@@ -16,7 +16,6 @@ import (
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/visibility"
@@ -106,7 +105,7 @@ func levelOfPost(ctx context.Context, r *failover.Replica) (visibility.Level, er
 func readAll(ctx context.Context, r *failover.Replica) []error {
 	_, facts := levelOfPost(ctx, r)
 	_, likers := r.Likers(ctx, likes.Likes, post, 0, 10)
-	_, page := r.Preload(ctx, preload.Query{Names: []int64{1}})
+	_, page := r.Preload(ctx, store.PreloadQuery{Names: []int64{1}})
 	counts := r.MixedCounts(ctx, []store.Key{{Counter: likes.Likes, Item: post}}, make([]store.CountRow, 1))
 	edges := r.MixedRegisters(ctx, []likes.Edge{{Counter: likes.Likes, Item: post, User: 7}}, make([]likes.Register, 1))
 	return []error{facts, likers, page, counts, edges}

@@ -207,8 +207,8 @@ func (s *Service) pollProgress(ctx context.Context, clusters []int) {
 			}
 			of := &s.beats[c]
 			s.ends.date(of.polled, epoch, next)
-			if l := splitOf(db); l != nil {
-				err = l.UpdateStored(ctx, &of.stored, epoch, next)
+			if edges := s.Clusters[c].EdgeStore; edges != nil {
+				err = edges.UpdateStored(ctx, &of.stored, epoch, next)
 				next = of.stored.Next
 			}
 			s.ends.date(of.polledEdges, epoch, next)

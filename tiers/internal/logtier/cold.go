@@ -21,9 +21,9 @@ func (s *Service) Near() (*near.Counts, int64) {
 }
 
 // ExpectCounts implements [preload.Counts]. It leaves the counts of slots that may have moved to [readAt].
-func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
+func (s *Service) ExpectCounts(q *store.PreloadQuery) (keep func()) {
 	q.Topic, q.Striped = s.Topic, s.Stripes > 0
-	q.Counted = slices.DeleteFunc(q.Counted, func(c *preload.Counted) bool {
+	q.Counted = slices.DeleteFunc(q.Counted, func(c *store.PreloadItem) bool {
 		c.Database, c.Partition = s.cluster(c.Item), s.group(c.Item)
 		return s.slots.Sure(c.Database) != nil
 	})

@@ -10,7 +10,10 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-var _ lateWriter = (*splitledger.Ledger)(nil)
+var (
+	_ lateWriter = (*splitledger.Ledger)(nil)
+	_ filtered   = (*splitledger.Ledger)(nil)
+)
 
 type writtenUpTo struct {
 	store.SetSource

@@ -42,8 +42,8 @@ func (s *Service) newEdgeQueues(cluster int) (q edgeQueues, workers []func(conte
 	}
 	q.registers = fallback.NewQueue(limits, func(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
 		return s.on(ctx, cluster, func(ctx context.Context, db Database) error {
-			if l := splitOf(db); l != nil {
-				return l.ReadByUser(ctx, edges, out)
+			if stored := s.Clusters[cluster].EdgeStore; stored != nil {
+				return stored.ReadByUser(ctx, edges, out)
 			}
 			return fallback.ReadEdges(ctx, db, edges, out)
 		})
@@ -170,8 +170,8 @@ func (f *edgeFetch) skipsFilters() bool {
 	if f.turn != fallback.Soon || len(f.keys) < f.timing.setItems {
 		return false
 	}
-	ledger := splitOf(f.Clusters[0].Database)
-	return ledger != nil && ledger.EdgeStoreUp()
+	edges := f.Clusters[0].EdgeStore
+	return edges != nil && edges.EdgeStoreUp()
 }
 
 // gather moves the indexes of all databases that are up to one of them.

@@ -42,7 +42,7 @@ type awaited struct {
 	ends     []store.LogBounds // the log's end offsets; nil until they are read
 }
 
-// BeginErase implements [erase.Store]. For a merge, it only stores the announcement that stops the user's new writes.
+// BeginErase implements [store.Eraser]. For a merge, it only stores the announcement that stops the user's new writes.
 // StepErase starts the merge later.
 func (a *Merges) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if into == 0 || len(users) != 1 {
@@ -51,7 +51,7 @@ func (a *Merges) BeginErase(ctx context.Context, users []likes.UserID, into like
 	return a.AnnounceMerge(ctx, users[0], into)
 }
 
-// StepErase implements [erase.Store]. While a merge is waiting for earlier operations to be applied, the result's Waits
+// StepErase implements [store.Eraser]. While a merge is waiting for earlier operations to be applied, the result's Waits
 // field is the number of those operations. The wait is tracked in memory, and starts again if the process restarts.
 func (a *Merges) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	at, there, err := a.Erasure(ctx, user)

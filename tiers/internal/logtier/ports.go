@@ -27,6 +27,8 @@ type Database interface {
 type Cluster struct {
 	Database
 	Guard ladder.Guard
+	// EdgeStore is nil at tier 3, where the database has the edges.
+	EdgeStore EdgeStore
 	// Slots stores the database's slot map. It is nil if slots never move.
 	Slots store.SlotMaps
 	// Sets reads users' edges. It is needed with [Backends.SetCache].

@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/admission"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/splitledger"
 )
 
 // ChecksAdmission tells the API that Apply runs a postponed check beside its reads; see [admission.WithCheck].
@@ -140,7 +139,7 @@ type snapshots struct {
 	cells    []store.Cell
 	parts    []int
 	at       []store.EdgeAt
-	screened []splitledger.Screened
+	screened []store.ScreenedEdge
 	seen     []freshness
 }
 

@@ -5,13 +5,12 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/preload"
 	"likectl/pkg/store"
 )
 
 // Replica is a database's standby. It answers no has_liked, because it lacks the likes that are only in the log.
 type Replica interface {
-	preload.Source
+	store.Preloader
 	SlotMap(ctx context.Context) (store.SlotMap, likes.Epoch, error)
 	// AsOf returns a time such that the replica's counts include every earlier like, in Unix microseconds.
 	AsOf() int64
@@ -49,15 +48,15 @@ func (s *Service) replicaCounts(ctx context.Context, cluster int, keys []store.K
 }
 
 // countsQuery returns a query that covers the keys, and its entry for each item.
-func (s *Service) countsQuery(keys []store.Key) (preload.Query, map[likes.Item]*preload.Counted) {
-	q := preload.Query{Topic: s.Topic, Striped: s.Stripes > 0}
-	counted := map[likes.Item]*preload.Counted{}
+func (s *Service) countsQuery(keys []store.Key) (store.PreloadQuery, map[likes.Item]*store.PreloadItem) {
+	q := store.PreloadQuery{Topic: s.Topic, Striped: s.Stripes > 0}
+	counted := map[likes.Item]*store.PreloadItem{}
 	for _, k := range keys {
 		if !slices.Contains(q.Counters, k.Counter) {
 			q.Counters = append(q.Counters, k.Counter)
 		}
 		if counted[k.Item] == nil {
-			counted[k.Item] = &preload.Counted{Item: k.Item, Partition: s.group(k.Item)}
+			counted[k.Item] = &store.PreloadItem{Item: k.Item, Partition: s.group(k.Item)}
 			q.Counted = append(q.Counted, counted[k.Item])
 		}
 	}

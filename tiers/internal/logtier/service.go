@@ -228,7 +228,7 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 	reads := cfg.Read
 	reads.Observe = observe(Snapshots)
 	reads.Lanes *= len(s.Clusters)
-	if l := splitOf(s.Clusters[0].Database); l != nil && l.Filter() != nil {
+	if edges := s.Clusters[0].EdgeStore; edges != nil && edges.HasFilter() {
 		s.screens = true
 		reads.Lanes *= 2
 	}
@@ -312,22 +312,24 @@ func (s *Service) isUp(cluster int) bool {
 
 // edgesAt calls [store.Ledger.EdgesAt]. If an edge's slot has moved, it reads the edge from the new database.
 func (s *Service) edgesAt(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
-	return readAt(ctx, s, cluster, edges, parts, out, Database.EdgesAt,
+	return readAt(ctx, s, cluster, edges, parts, out, (*Cluster).EdgesAt,
 		func(e likes.Edge) likes.Item { return e.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
 }
 
 // countsAt calls [store.Ledger.CountsAt]. If a counter's slot has moved, it reads the counter from the new database.
 func (s *Service) countsAt(ctx context.Context, cluster int, keys []store.Key, parts []int, out []store.CountRow) error {
-	return readAt(ctx, s, cluster, keys, parts, out, Database.CountsAt,
+	return readAt(ctx, s, cluster, keys, parts, out, (*Cluster).CountsAt,
 		func(k store.Key) likes.Item { return k.Item }, func(r store.CountRow) likes.Epoch { return r.Version.Epoch })
 }
 
 // readAt reads rows and records the database's epoch. A database raises its epoch when it gives up slots, so readAt
 // reloads the slot map when it sees a new epoch. Rows of moved items are then read from their new owner.
 func readAt[K, R any](ctx context.Context, s *Service, cluster int, keys []K, parts []int, out []R,
-	read func(db Database, ctx context.Context, topic string, keys []K, parts []int, out []R) error, item func(K) likes.Item, epoch func(R) likes.Epoch,
+	read func(c *Cluster, ctx context.Context, topic string, keys []K, parts []int, out []R) error, item func(K) likes.Item, epoch func(R) likes.Epoch,
 ) error {
-	err := s.on(ctx, cluster, func(ctx context.Context, db Database) error { return read(db, ctx, s.Topic, keys, parts, out) })
+	err := s.on(ctx, cluster, func(ctx context.Context, _ Database) error {
+		return read(&s.Clusters[cluster], ctx, s.Topic, keys, parts, out)
+	})
 	if err != nil || len(keys) == 0 {
 		return err
 	}
@@ -409,8 +411,8 @@ func (s *Service) arrived(ctx context.Context, of func(likes.Edge) bool) error {
 			return errNotYet(v)
 		}
 		c := s.cluster(v.Edge.Item)
-		if l := splitOf(s.Clusters[c].Database); l != nil {
-			if err := s.on(ctx, c, func(ctx context.Context, _ Database) error { return l.FlushEdge(ctx, v.Edge) }); err != nil {
+		if edges := s.Clusters[c].EdgeStore; edges != nil {
+			if err := s.on(ctx, c, func(ctx context.Context, _ Database) error { return edges.FlushEdge(ctx, v.Edge) }); err != nil {
 				return err
 			}
 		}

@@ -110,7 +110,7 @@ func (k *node) cluster(db *database) logtier.Cluster {
 	k.split.mu.Lock()
 	defer k.split.mu.Unlock()
 	k.split.ledgers = append(k.split.ledgers, l)
-	return logtier.Cluster{Database: l, Sets: l, Guard: splitledger.DatabaseGuard{Guard: guard}}
+	return logtier.Cluster{Database: l, EdgeStore: l, Sets: l, Guard: splitledger.DatabaseGuard{Guard: guard}}
 }
 
 // registers is Cassandra: each register is written by itself, and may land late.

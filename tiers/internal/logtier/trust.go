@@ -230,6 +230,6 @@ func (s *Service) onlyLags(t *trust) bool {
 			return false
 		}
 	}
-	ledger := splitOf(s.Clusters[0].Database)
-	return ledger == nil || ledger.EdgeStoreUp()
+	edges := s.Clusters[0].EdgeStore
+	return edges == nil || edges.EdgeStoreUp()
 }

@@ -183,11 +183,11 @@ func (s *Service) readWritten(ctx context.Context, edges []likes.Edge, out []lik
 		c := s.cluster(e.Item)
 		at[c], parts[i] = append(at[c], i), s.partition(e)
 	}
-	storedEdges := func(db Database, ctx context.Context, topic string, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
-		if l := splitOf(db); l != nil {
-			return l.StoredEdges(ctx, topic, edges, parts, out)
+	storedEdges := func(c *Cluster, ctx context.Context, topic string, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
+		if c.EdgeStore != nil {
+			return c.EdgeStore.StoredEdges(ctx, topic, edges, parts, out)
 		}
-		return db.EdgesAt(ctx, topic, edges, parts, out)
+		return c.EdgesAt(ctx, topic, edges, parts, out)
 	}
 	return s.each(func(c int) error {
 		if len(at[c]) == 0 {

@@ -7,7 +7,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/splitledger"
 )
 
 // beats holds one database's latest heartbeats: one per partition, then one for
@@ -23,8 +22,8 @@ type beats struct {
 	polled []atomic.Pointer[progress]
 	// polledEdges is the same for edges, which tier 4 stores after it has counted them.
 	polledEdges []atomic.Pointer[progress]
-	stored      splitledger.Stored // only the Service.watchLog goroutine uses it
-	runs        []runBeats         // only the Service.watch goroutine uses it
+	stored      store.StoredOffsets // only the Service.watchLog goroutine uses it
+	runs        []runBeats          // only the Service.watch goroutine uses it
 }
 
 func (of *beats) init(partitions int) {

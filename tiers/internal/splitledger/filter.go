@@ -12,6 +12,9 @@ import (
 // Filter implements [edgefilter.Database].
 func (l *Ledger) Filter() *edgefilter.Filter { return l.cfg.Filter }
 
+// HasFilter reports whether there is a Bloom filter of the edges.
+func (l *Ledger) HasFilter() bool { return l.cfg.Filter != nil }
+
 // Position implements [edgefilter.Database].
 func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64, error) {
 	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Partitions: l.partitions(), Redo: flush})

@@ -89,15 +89,9 @@ func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, 
 	return nil
 }
 
-// Screened is a result of [Ledger.Screen]. If MayExist is set, the edge must be read with EdgesAt.
-type Screened struct {
-	store.EdgeAt
-	MayExist bool
-}
-
 // Screen is like EdgesAt for the edges that the Bloom filter rules out. It reads the filter and the database at the same
 // time, and never the edge store.
-func (l *Ledger) Screen(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []Screened) error {
+func (l *Ledger) Screen(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.ScreenedEdge) error {
 	all := lookupsOf(edges, partitions, func(i int) *store.EdgeAt { return &out[i].EdgeAt })
 	var filter sync.WaitGroup
 	filter.Go(func() { l.consult(ctx, all, func(e *lookup) bool { return e.User != 0 }) })

@@ -7,30 +7,21 @@ import (
 	"likectl/pkg/store"
 )
 
-// Stored follows how far the edge store has the log. That may be one window less than the database has counted.
-type Stored struct {
-	// Next holds, for each partition, an offset below which the edge store has every write.
-	Next []int64
-
-	epoch   likes.Epoch
-	counted []int64 // the database's offsets at the last update
-}
-
 // UpdateStored advances s, given the database's epoch and offsets. A window is stored once a later one has committed, or
 // its redo record is deleted.
-func (l *Ledger) UpdateStored(ctx context.Context, s *Stored, epoch likes.Epoch, counted []int64) error {
-	if s.Next == nil || s.epoch != epoch {
-		*s = Stored{Next: make([]int64, len(counted)), epoch: epoch, counted: counted}
+func (l *Ledger) UpdateStored(ctx context.Context, s *store.StoredOffsets, epoch likes.Epoch, counted []int64) error {
+	if s.Next == nil || s.Epoch != epoch {
+		*s = store.StoredOffsets{Next: make([]int64, len(counted)), Epoch: epoch, Counted: counted}
 	}
 	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
 	for p, next := range counted {
-		if next > s.counted[p] {
-			s.Next[p] = s.counted[p]
+		if next > s.Counted[p] {
+			s.Next[p] = s.Counted[p]
 		} else if s.Next[p] < next {
 			q.Partitions = append(q.Partitions, p)
 		}
 	}
-	if s.counted = counted; len(q.Partitions) == 0 {
+	if s.Counted = counted; len(q.Partitions) == 0 {
 		return nil
 	}
 	snap, err := l.Database.ReadCounts(ctx, q)

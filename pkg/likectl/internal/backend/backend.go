@@ -7,7 +7,6 @@ import (
 	"log/slog"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/erase"
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/journal"
@@ -29,7 +28,7 @@ type Store interface {
 	store.ItemTypes
 	store.People
 	bulk.Writer
-	erase.Store
+	store.Eraser
 	changes.Database
 	ids.Store
 	itemmerge.Recorder
