@@ -90,11 +90,11 @@ func compareCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification
 func MayReadAhead(maxRate int) bool { return maxRate >= DefaultMaxRate }
 
 // readAhead begins a sequential scan, or returns nil if the store or the rate allows none.
-func readAhead(ctx context.Context, a store.Auditor, maxRate int) readahead.Scan {
+func readAhead(ctx context.Context, a store.Auditor, maxRate int) readahead.EdgeScan {
 	if !MayReadAhead(maxRate) {
 		return nil
 	}
-	return readahead.Begin(ctx, a, 0)
+	return readahead.BeginScan(ctx, a, 0)
 }
 
 func keyOf(r *tables.Row) store.Key { return tables.CountOf(*cmp.Or(r, &tables.Row{})).Key }

@@ -92,7 +92,7 @@ func (m *CrossStore) Prepare(ctx context.Context, j *Job) error {
 		if err := target.SetNote(ctx, tables.Closed, standbyNote); err != nil {
 			return err
 		}
-		if err := identity.Copy(ctx, source, target); err != nil {
+		if err := identity.CopyIdentity(ctx, source, target); err != nil {
 			return err
 		}
 		return target.Adopt(ctx, key)

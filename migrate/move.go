@@ -185,7 +185,7 @@ func (j *Job) pace(ctx context.Context, done, charged int) error {
 
 // Await calls check until check returns an empty reason or an error. Meanwhile, the migration's status shows the reason.
 func (j *Job) Await(ctx context.Context, check func() (why string, err error)) error {
-	return backlog.Await(ctx, backlog.Forever, func() (int64, error) {
+	return backlog.AwaitBacklog(ctx, backlog.Forever, func() (int64, error) {
 		why, err := check()
 		if why == "" || err != nil {
 			return 0, err

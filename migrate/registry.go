@@ -12,10 +12,10 @@ import (
 )
 
 // Registry stores the migration record and the list of instances.
-type Registry = registry.Registry
+type Registry = registry.MigrationRegistry
 
 // Peer is an instance's entry in a [Registry].
-type Peer = registry.Peer
+type Peer = registry.MigrationPeer
 
 // Member is an instance's reported state.
 type Member struct {

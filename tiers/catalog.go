@@ -88,7 +88,7 @@ func (t *Tier) Sharing() *visibility.Sharing {
 type getTies = func(ctx context.Context, names []string) ([]string, error)
 
 // guardedGet reports to the cache's circuit breaker, so that viewers stop waiting for a Redis that hangs.
-func guardedGet(guard ladder.Guard, get getTies) getTies {
+func guardedGet(guard ladder.Breaker, get getTies) getTies {
 	return func(ctx context.Context, names []string) (values []string, err error) {
 		if len(names) == 0 { // it would count as a success
 			return nil, nil

@@ -28,10 +28,10 @@ func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 	if running {
 		spare := &spareAggregator{tier: t, backends: &b, hooks: hooks.Aggregator}
 		t.Waiting = spare.startIfNeeded
-		t.split(&b, splitledger.Config{Waiting: t.Waiting}, edgefilter.Config{}, hooks)
+		t.split(&b, splitledger.LedgerConfig{Waiting: t.Waiting}, edgefilter.Config{}, hooks)
 		t.opened.Push("spare aggregator", spare.close)
 	} else {
-		t.split(&b, splitledger.Config{}, edgefilter.Config{}, hooks)
+		t.split(&b, splitledger.LedgerConfig{}, edgefilter.Config{}, hooks)
 		if err := t.startAggregator(ctx, b, hooks.Aggregator, hooks.Forgot); err != nil {
 			return err
 		}

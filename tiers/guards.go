@@ -19,7 +19,7 @@ const skipPingFor = time.Second
 // read-only. It returns a hook that reports each transaction's outcome to these checks, and then calls next unless next
 // is nil.
 func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error, next flushed) (flushed, error) {
-	writes := probe.NewWrites(db.ProbeWrite)
+	writes := probe.NewWriteProbe(db.ProbeWrite)
 	var err error
 	if t.cfg.Tier == 1 && t.cfg.Postgres.ReplicaReads && t.stores.replicaOf(0) != nil {
 		err = t.watchWithReplica(ping, writes.Check)
@@ -44,7 +44,7 @@ func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error
 // outcome of each transaction. It overwrites c.Role and c.Policy. The breaker's health probe first checks that the
 // database accepts writes, and then runs c.Probe if that is set.
 func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guard *ladder.Backend, done func(error), err error) {
-	writes, then := probe.NewWrites(db.ProbeWrite), c.Probe
+	writes, then := probe.NewWriteProbe(db.ProbeWrite), c.Probe
 	c.Role, c.Policy = ladder.Primary, t.databasePolicy()
 	c.Probe = func(ctx context.Context) error {
 		ask := writes.Check

@@ -33,7 +33,7 @@ func TestOneLateProbeAtTheStart(t *testing.T) {
 		if opened {
 			markHealthy(t.Context(), b)
 		}
-		l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
+		l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
 		require.Equal(t, opened, b.Up())
 		require.NoError(t, l.Close(t.Context()))
@@ -58,7 +58,7 @@ func TestADatabaseThatComesBack(t *testing.T) {
 		db := &writable{}
 		guard, done, err := tier.guardDatabase(db, ladder.BackendConfig{Name: "postgres", Means: "nothing is counted"})
 		require.NoError(t, err)
-		l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
+		l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, l.Close(t.Context())) }()
 
@@ -88,7 +88,7 @@ func TestAStoreThatCommitsIsNotAway(t *testing.T) {
 		committed, err := tier.watchStore(&writable{}, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, nil)
 		require.NoError(t, err)
 		committed("issue", 1, 0, nil)
-		l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
+		l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, l.Close(t.Context())) }()
 		for range 20 {
@@ -115,7 +115,7 @@ func TestModeFollowsTheBackends(t *testing.T) {
 		}))
 		require.NoError(t, tier.watch("writes", withoutWrites, func(context.Context) error { return nil }))
 		metrics := telemetry.New()
-		l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
+		l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
 		metrics.Ladder(l.Status)
 		shown := func() string {

@@ -34,7 +34,7 @@ func (s Stores) startCounting(ctx context.Context, cfg config.Config, c tier5.Co
 	var opened lifecycle.Stack
 	stop = func(ctx context.Context) error { return opened.Close(ctx, slog.New(slog.DiscardHandler)) }
 	for n := range s.Databases {
-		ledger := s.newLedger(n, splitledger.Config{Topic: b.Topic, Layout: cfg.Layout()})
+		ledger := s.newLedger(n, splitledger.LedgerConfig{Topic: b.Topic, Layout: cfg.Layout()})
 		opened.Push("ledger", ledger.Close)
 		b.Clusters = append(b.Clusters, logtier.Cluster{Database: joiningLedger{ledger, c.Allowed}})
 	}

@@ -163,7 +163,7 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 	s := t.stores
 	done := make([]func(error), len(s.Databases))
-	guards := make([]ladder.Guard, len(s.Databases))
+	guards := make([]ladder.Breaker, len(s.Databases))
 	for i, db := range s.Databases {
 		c := ladder.BackendConfig{
 			Name: string(s.Engine), Part: true,

@@ -11,11 +11,11 @@ import (
 // the edges will be stored.
 func (t *Tier) checkPlacement(ctx context.Context, migrating bool) error {
 	db := t.stores.Databases[0]
-	unplaced, err := placement.Check(ctx, t.cfg, db, t.stores.All, migrating)
+	unplaced, err := placement.CheckPlacement(ctx, t.cfg, db, t.stores.All, migrating)
 	if err != nil || !unplaced {
 		return err
 	}
-	if err := db.Place(ctx, placement.Of(t.cfg)); err != nil {
+	if err := db.Place(ctx, placement.PlacementOf(t.cfg)); err != nil {
 		return err
 	}
 	return t.checkPlacement(ctx, migrating) // check again: another process may have stored its placement first

@@ -125,7 +125,7 @@ func (s Stores) Region(cfg config.Config) *tier5.Stores {
 	r.Flush = func(ctx context.Context) ([]int64, error) {
 		ledgers := make([]*splitledger.Ledger, len(s.Databases))
 		for i := range ledgers {
-			ledgers[i] = s.newLedger(i, splitledger.Config{Topic: r.Topic, Layout: r.Layout})
+			ledgers[i] = s.newLedger(i, splitledger.LedgerConfig{Topic: r.Topic, Layout: r.Layout})
 		}
 		applied, err := splitledger.Join(s.All, ledgers, s.Ledgers("").Slots, s.Log).Flush(ctx)
 		for _, l := range ledgers {

@@ -27,9 +27,9 @@ func (s *Stores) replicaOf(database int) *postgres.Replica {
 }
 
 // addDatabase records the circuit breaker of the next database, and returns its replica or nil.
-func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
+func (t *Tier) addDatabase(circuit *ladder.Backend) (*failover.Replica, error) {
 	n := len(t.sources)
-	t.sources = append(t.sources, database{breaker: breaker})
+	t.sources = append(t.sources, database{breaker: circuit})
 	server := t.stores.replicaOf(n)
 	primary := t.stores.shared(n)
 	if server == nil || primary == nil {
@@ -41,7 +41,7 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	r.MaxLag = t.cfg.Visibility.Cache
 	r.MaxSilence = t.cfg.Visibility.Stale
 	r.Counted = t.counted
-	r.Primary = afterHandover(primary.Standing, breaker.Err)
+	r.Primary = afterHandover(primary.Standing, circuit.Err)
 
 	name := "replica"
 	if len(t.stores.Databases) > 1 {

@@ -106,10 +106,10 @@ func (s *Stores) several() *clusters.Store {
 }
 
 // newLedger combines a database with the edge store.
-func (s *Stores) newLedger(database int, c splitledger.Config) *splitledger.Ledger {
+func (s *Stores) newLedger(database int, c splitledger.LedgerConfig) *splitledger.Ledger {
 	c.Registers = s.Registers
 	c.Edits = s.Databases[database]
 	shared := s.shared(database)
 	c.Server, c.Turns, c.Recounts = shared, shared, shared
-	return splitledger.New(s.Databases[database], c)
+	return splitledger.NewLedger(s.Databases[database], c)
 }

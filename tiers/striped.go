@@ -43,7 +43,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	}
 
 	// Combine each database with the edge store and its Bloom filters.
-	c := splitledger.Config{Looked: o.Hooks.Looked, Alone: func() bool { return t.role.is(Alone) }}
+	c := splitledger.LedgerConfig{Looked: o.Hooks.Looked, Alone: func() bool { return t.role.is(Alone) }}
 	if c.Guard, err = t.guardRegisters(ctx); err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (t *Tier) buildFilters(ctx context.Context, s *striped) {
 }
 
 // split combines each database with the edge store, and replaces the databases with the resulting ledgers.
-func (t *Tier) split(b *logtier.Backends, c splitledger.Config, filters edgefilter.Config, hooks Hooks) *striped {
+func (t *Tier) split(b *logtier.Backends, c splitledger.LedgerConfig, filters edgefilter.Config, hooks Hooks) *striped {
 	h := t.cfg.Hot
 	c.Topic = b.Topic
 	c.Layout = t.cfg.Layout()
@@ -145,7 +145,7 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, filters edgefilt
 		b.Clusters[i].Sets = l
 		b.Clusters[i].Database = l
 		b.Clusters[i].EdgeStore = l
-		b.Clusters[i].Guard = splitledger.DatabaseGuard{Guard: ladder.OrTrusted(b.Clusters[i].Guard)}
+		b.Clusters[i].Guard = splitledger.DatabaseGuard{Breaker: ladder.OrTrusted(b.Clusters[i].Guard)}
 	}
 
 	s.Store = splitledger.Join(t.databases(), s.ledgers, t.stores.Slots, b.Log)

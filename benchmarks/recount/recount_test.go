@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"encoding/csv"
 	"encoding/json"
 	"os"
@@ -15,15 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/cmd/imports"
-	"likectl/cmd/migrate"
-	"likectl/cmd/schema"
-	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 )
 
 func TestTheRuleOnAHandCountedFile(t *testing.T) {
@@ -85,10 +81,7 @@ func TestImportEqualsRecountAtTier4(t *testing.T) {
 	} {
 		t.Setenv("LIKECTL_"+key, value)
 	}
-	cfg, err := config.Load("", nil)
-	require.NoError(t, err)
-	_, err = schema.Up(t.Context(), cfg)
-	require.NoError(t, err)
+	likectl(t).Run(t, "schema", "up", "--data", t.TempDir())
 	if events := os.Getenv("LIKECTL_TEST_EVENTS"); events != "" { // twice would outlast a nightly shard
 		importOnce(t, events, "csv")
 		return
@@ -101,14 +94,12 @@ func TestRecountAfterMigratingToTier5AndBack(t *testing.T) {
 	longtest.Only(t, "benchmarks")
 	data, path := importOnce(t, "200000", "csv")
 	for _, tier := range []string{"5", "1"} {
-		cmd := migrate.NewCmd()
-		cmd.SetOut(t.Output())
-		cmd.SetErr(t.Output())
-		cmd.SetArgs([]string{"--to", tier, "--execute", "--data", data})
-		require.NoError(t, cmd.ExecuteContext(t.Context()))
+		t.Log(likectl(t).Run(t, "migrate", "--to", tier, "--execute", "--data", data))
 		compare(t, data, path)
 	}
 }
+
+func likectl(t *testing.T) fleet.Program { return fleet.Program{Bin: fleet.Build(t)} }
 
 func importOnce(t *testing.T, events, format string) (data, path string) {
 	t.Helper()
@@ -144,14 +135,10 @@ func generate(t *testing.T, path string, args ...string) {
 // importFile runs the command and returns the numbers that it prints.
 func importFile(t *testing.T, data, path string) map[string]int {
 	t.Helper()
-	cmd := imports.NewCmd()
-	var out bytes.Buffer
-	cmd.SetOut(&out)
-	cmd.SetArgs([]string{path, "--data", data, "--create", "--output", "json"})
-	require.NoError(t, cmd.ExecuteContext(t.Context()))
-	t.Log(out.String())
+	out := likectl(t).Run(t, "import", path, "--data", data, "--create", "--output", "json")
+	t.Log(out)
 	var all map[string]any
-	require.NoError(t, json.Unmarshal(out.Bytes(), &all))
+	require.NoError(t, json.Unmarshal([]byte(out), &all))
 	numbers := make(map[string]int)
 	for name, v := range all {
 		if n, ok := v.(float64); ok {
@@ -172,9 +159,9 @@ func compare(t *testing.T, data, path string) {
 	require.NoError(t, err)
 	types, err := cfg.ItemTypes()
 	require.NoError(t, err)
-	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
-	require.NoError(t, err)
-	defer func() { require.NoError(t, tier.Close(context.Background())) }()
+	server := likectl(t).Serve(t, "--data", data)
+	defer func() { require.NoError(t, server.Stop()) }()
+	service := fleet.GoClient(t, server.URL, likectl(t).ServiceToken(t, data))
 	var items []likes.Item
 	var want, got []int64
 	for _, row := range rows[1:] {
@@ -187,7 +174,7 @@ func compare(t *testing.T, data, path string) {
 		items, want = append(items, likes.Item{Type: kind, ID: likes.ItemID(id)}), append(want, n)
 	}
 	for from := 0; from < len(items); from += likes.MaxRead {
-		for _, c := range tier.Service.Counts(t.Context(), likes.Likes, items[from:min(len(items), from+likes.MaxRead)], nil) {
+		for _, c := range service.Counts(t.Context(), likes.Likes, items[from:min(len(items), from+likes.MaxRead)], nil) {
 			require.NoError(t, c.Err)
 			got = append(got, c.N)
 		}

@@ -188,7 +188,7 @@ func Read(path string) ([]Run, error) {
 	}
 	defer f.Close() //nolint:errcheck // the file is only read
 	var runs []Run
-	d := json.NewDecoder(bounded.Decode(f))
+	d := json.NewDecoder(bounded.DecodeText(f))
 	for {
 		var r Run
 		err := d.Decode(&r)

@@ -31,7 +31,7 @@ func TestServer_GuardsAgainstAbuse(t *testing.T) {
 	cfg.Limits.Enabled, cfg.Limits.TrustedProxies = false, []string{"127.0.0.1"}
 	cfg.Abuse.Reputation.File, cfg.Abuse.Refresh = list, 5*time.Millisecond
 	cfg.Abuse.Velocity.IP = []config.Limit{{Limit: 1, Window: 24 * time.Hour}}
-	server, stop := startServer(t, cfg, slog.New(slog.DiscardHandler))
+	backend, stop := startServer(t, cfg, slog.New(slog.DiscardHandler))
 	secret, err := datadir.LoadSecret(cfg.Data)
 	require.NoError(t, err)
 	tokens, err := auth.New(auth.Default(secret))
@@ -40,7 +40,7 @@ func TestServer_GuardsAgainstAbuse(t *testing.T) {
 	send := func(method string, user likes.UserID, from string) int {
 		token, err := tokens.Mint(user, auth.User, time.Hour)
 		require.NoError(t, err)
-		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+server.Addr()+"/v1/like", strings.NewReader(`{"item_id":"1","item_type":"post"}`))
+		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+backend.Addr()+"/v1/like", strings.NewReader(`{"item_id":"1","item_type":"post"}`))
 		require.NoError(t, err)
 		req.Header.Set("Authorization", "Bearer "+token)
 		req.Header.Set("X-Forwarded-For", from)
@@ -53,7 +53,7 @@ func TestServer_GuardsAgainstAbuse(t *testing.T) {
 	require.Equal(t, http.StatusOK, send(http.MethodPost, 3, "192.0.2.3"))
 
 	var metrics strings.Builder
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+server.AdminAddr()+"/metrics", http.NoBody)
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+backend.AdminAddr()+"/metrics", http.NoBody)
 	require.NoError(t, err)
 	require.Equal(t, http.StatusOK, fetch(t, req, &metrics))
 	for _, line := range []string{

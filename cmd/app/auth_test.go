@@ -33,7 +33,7 @@ func TestServer_AcceptsTheTokensOfAuthKeys(t *testing.T) {
 	cfg.Auth.Keys = []config.AuthKey{{
 		File: keyFile, Alg: "EdDSA", KID: "k", Issuer: "idp", Audience: "likes", Scopes: []string{"user"}, ScopeClaim: "scope",
 	}}
-	server, stop := startServer(t, cfg, slog.New(slog.DiscardHandler))
+	backend, stop := startServer(t, cfg, slog.New(slog.DiscardHandler))
 
 	like := func(scope string) int {
 		token := jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{
@@ -42,7 +42,7 @@ func TestServer_AcceptsTheTokensOfAuthKeys(t *testing.T) {
 		token.Header["kid"] = "k"
 		signed, err := token.SignedString(key)
 		require.NoError(t, err)
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+server.Addr()+"/v1/like",
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+backend.Addr()+"/v1/like",
 			strings.NewReader(`{"item_id":"1","item_type":"post"}`))
 		require.NoError(t, err)
 		req.Header.Set("Authorization", "Bearer "+signed)

@@ -36,11 +36,11 @@ func TestTheMetricsAreThoseOfTheReadme(t *testing.T) {
 	cfg.Auth.FileRefresh = 5 * time.Millisecond // the first reading is not counted
 	cfg.Abuse.Reputation.File, cfg.Abuse.Refresh = filepath.Join(dir, "list"), 5*time.Millisecond
 	require.NoError(t, os.WriteFile(cfg.Abuse.Reputation.File, []byte("user 9 deny\n"), 0o600))
-	server, stop := startServer(t, cfg, slog.New(slog.DiscardHandler))
+	backend, stop := startServer(t, cfg, slog.New(slog.DiscardHandler))
 	defer stop()
 
-	like(t, cfg.Data, server.Addr())
-	like(t, cfg.Data, server.Addr()) // again: unchanged
+	like(t, cfg.Data, backend.Addr())
+	like(t, cfg.Data, backend.Addr()) // again: unchanged
 	admin, err := installation.AdminClient(cfg, "http://"+cfg.AdminListen)
 	require.NoError(t, err)
 	defer admin.Close()
@@ -88,14 +88,14 @@ func TestTheMetricsAreThoseOfTheReadme(t *testing.T) {
 }
 
 // startServer runs a server until stop is called, which returns once all is closed.
-func startServer(t *testing.T, cfg config.Config, log *slog.Logger) (server *app.Server, stop func()) {
+func startServer(t *testing.T, cfg config.Config, log *slog.Logger) (backend *app.Server, stop func()) {
 	t.Helper()
-	server, err := app.Open(t.Context(), cfg, log, false)
+	backend, err := app.Open(t.Context(), cfg, log, false)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- server.Serve(ctx) }()
-	return server, func() {
+	go func() { ended <- backend.Serve(ctx) }()
+	return backend, func() {
 		http.DefaultClient.CloseIdleConnections()
 		cancel()
 		require.NoError(t, <-ended)

@@ -251,7 +251,7 @@ func (s ruledService) Apply(ctx context.Context, ms []likes.Mutation) []likes.Re
 
 // WriteCatalog writes a batch imported through the admin listener. It invalidates the visibility cache, so the
 // batch takes effect in this process at once.
-func (s *stack) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
+func (s *stack) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
 	defer b.Invalidate(s.Visibility)
 	return s.Tier.WriteCatalog(ctx, b)
 }

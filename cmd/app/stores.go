@@ -79,7 +79,7 @@ type Published struct {
 		Estimate(ctx context.Context, k store.Key) (byRegion map[string]int64, merged int64, err error)
 	}
 	// Global is nil if none is configured.
-	Global global.Store
+	Global global.GlobalCounts
 }
 
 // OpenPublished opens what the configured region publishes to.

@@ -112,7 +112,7 @@ func TestViewsShowWhatTheAPIShows(t *testing.T) {
 				w.until(fmt.Sprintf("%q:%s", row[2], row[3]), "GET", "/v1/count?item_type=post&counter_types=likes,views,vote&item_id="+row[1], "")
 			}
 
-			_, err = tier.WriteCatalog(ctx, bulk.Batch{Table: bulk.Items, Rows: []bulk.Row{
+			_, err = tier.WriteCatalog(ctx, bulk.CatalogBatch{Table: bulk.ItemsTable, Rows: []bulk.CatalogRow{
 				{Item: w.item("1"), User: w.userID("7"), Topic: new("go"), Locked: new(true)},
 				{Item: w.item("2"), Level: visibility.Followers, State: visibility.Hidden},
 				{Item: w.item("3"), User: w.userID("8"), Level: visibility.Private, State: visibility.Deleted},

@@ -35,9 +35,9 @@ func TestServer_AsksTheConfiguredAuthorizer(t *testing.T) {
 	cfg.Data, cfg.Listen, cfg.AdminListen = filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "127.0.0.1:0"
 	cfg.Visibility.Authorizer.URL, cfg.Visibility.Authorizer.Timeout = outside.URL, 4*time.Second // the machine may be busy
 	cfg.Visibility.Cache = time.Nanosecond
-	server, stop := startServer(t, cfg, slog.New(slog.DiscardHandler))
+	backend, stop := startServer(t, cfg, slog.New(slog.DiscardHandler))
 	count := func(item string) (int, string) {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+server.Addr()+"/v1/count?item_type=post&item_id="+item, nil)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+backend.Addr()+"/v1/count?item_type=post&item_id="+item, nil)
 		require.NoError(t, err)
 		resp, err := http.DefaultClient.Do(req)
 		require.NoError(t, err)

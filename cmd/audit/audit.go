@@ -23,8 +23,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
+// NewAuditCmd returns the command.
+func NewAuditCmd() *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "audit --item TYPE:ID",
@@ -102,7 +102,7 @@ type report struct {
 	Versions []version `json:"versions"`
 }
 
-func appendVersions(to []version, counts []global.Count) []version {
+func appendVersions(to []version, counts []global.RegionCount) []version {
 	for _, c := range counts {
 		to = append(to, version{c.Region, c.N, c.Version, c.At.UTC()})
 	}

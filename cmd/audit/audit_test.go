@@ -40,7 +40,7 @@ func TestAnItemIsNamedByItsTextIDOrItsKey(t *testing.T) {
 	require.NoError(t, conn.Close(ctx))
 
 	for _, item := range []string{"post:hello:world", fmt.Sprint("post:", key)} {
-		cmd, out := NewCmd(), new(strings.Builder)
+		cmd, out := NewAuditCmd(), new(strings.Builder)
 		cmd.SetOut(out)
 		cmd.SetArgs([]string{"-c", file, "--item", item})
 		require.NoError(t, cmd.ExecuteContext(ctx))

@@ -21,7 +21,7 @@ import (
 	"likectl/pkg/progress"
 )
 
-type options struct {
+type backupOptions struct {
 	path    string
 	dir     string
 	keep    time.Duration
@@ -32,9 +32,9 @@ type options struct {
 	app.Target
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
-	o := options{output: cli.Table}
+// NewBackupCmd returns the command.
+func NewBackupCmd() *cobra.Command {
+	o := backupOptions{output: cli.Table}
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Write everything that the service holds into one file",
@@ -89,13 +89,13 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 		case o.path == "-" && progress.IsTerminal(cmd.OutOrStdout()):
 			return cli.Usagef("a backup is not text and standard output is a terminal; name a file")
 		}
-		_, err = run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+		_, err = runBackup(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 		return err
 	}
 	return cmd
 }
 
-func run(ctx context.Context, out, errOut io.Writer, o options) (backup.Summary, error) {
+func runBackup(ctx context.Context, out, errOut io.Writer, o backupOptions) (backup.Summary, error) {
 	began := time.Now()
 	sum, from, err := save(ctx, out, errOut, o)
 	left := "no backup was written"
@@ -122,7 +122,7 @@ type result struct {
 	Replica string `json:"replica,omitempty"`
 }
 
-func (o options) result(sum backup.Summary, from string) result {
+func (o backupOptions) result(sum backup.Summary, from string) result {
 	if !o.replica {
 		return result{Summary: sum}
 	}
@@ -130,7 +130,7 @@ func (o options) result(sum backup.Summary, from string) result {
 }
 
 // save writes the backup to its destination, and verifies it while writing. It also returns the store's name.
-func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Summary, from string, err error) {
+func save(ctx context.Context, out, errOut io.Writer, o backupOptions) (sum backup.Summary, from string, err error) {
 	if o.path != "-" {
 		file, createErr := export.Create(o.path)
 		if createErr != nil {

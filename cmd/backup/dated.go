@@ -19,13 +19,13 @@ import (
 )
 
 // runDated adds a backup to a folder. It deletes old ones only afterwards, so that failures never empty the folder.
-func runDated(ctx context.Context, out, errOut io.Writer, o options) error {
+func runDated(ctx context.Context, out, errOut io.Writer, o backupOptions) error {
 	if err := os.MkdirAll(o.dir, 0o700); err != nil {
 		return fmt.Errorf("no backup was written: %w", err)
 	}
 	began := time.Now().Truncate(time.Second)
 	o.path = filepath.Join(o.dir, backup.DatedName(began))
-	sum, err := run(ctx, out, errOut, o)
+	sum, err := runBackup(ctx, out, errOut, o)
 	if o.keep == 0 {
 		return err
 	}
@@ -70,12 +70,12 @@ func warnOfSpared(w io.Writer, found backup.Expiry) {
 }
 
 // predictExpired opens no store, and goes by the one that the data folder has served.
-func predictExpired(o options) (backup.Expiry, error) {
+func predictExpired(o backupOptions) (backup.Expiry, error) {
 	last, _ := identity.LastServed(o.Config.Data) // without a record, the newest backup decides
 	return backup.FindExpired(o.dir, last.ID, time.Now(), o.keep)
 }
 
-func withAdviceOnSpace(failure error, o options) error {
+func withAdviceOnSpace(failure error, o backupOptions) error {
 	if !errors.Is(failure, syscall.ENOSPC) {
 		return failure
 	}
@@ -87,7 +87,7 @@ func withAdviceOnSpace(failure error, o options) error {
 		"and delete all but your newest backup", failure)
 }
 
-func listExpired(out, errOut io.Writer, o options) error {
+func listExpired(out, errOut io.Writer, o backupOptions) error {
 	found, err := predictExpired(o)
 	if err != nil {
 		return err

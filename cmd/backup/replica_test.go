@@ -199,14 +199,14 @@ func (s *replicated) check() {
 			lines += fmt.Sprintf("%s,post,item-%d,like,2024-05-06T07:08:09Z\n", user, n)
 		}
 	}
-	s.must(imports.NewCmd(), s.write("likes.csv", lines+"alice,post,item-3,unlike,2025-01-01T00:00:00Z\n"))
+	s.must(imports.NewImportCmd(), s.write("likes.csv", lines+"alice,post,item-3,unlike,2025-01-01T00:00:00Z\n"))
 
 	// afterErasure runs a command while the replica still has a user whose erasure has its receipt.
 	afterErasure := func(user string, cmd *cobra.Command, args ...string) []byte {
 		s.catchUp(primary, standby)
 		s.exec(standby, "select pg_wal_replay_pause()")
 		s.await(standby, "pg_get_wal_replay_pause_state() = 'paused'")
-		s.must(erase.NewCmd(), "--user", user)
+		s.must(erase.NewEraseCmd(), "--user", user)
 		var running errgroup.Group
 		var out bytes.Buffer
 		var errOut string
@@ -223,20 +223,20 @@ func (s *replicated) check() {
 		return out.Bytes()
 	}
 
-	exported := string(afterErasure("robert", export.NewCmd()))
-	require.Equal(t, s.must(export.NewCmd()), exported)
+	exported := string(afterErasure("robert", export.NewExportCmd()))
+	require.Equal(t, s.must(export.NewExportCmd()), exported)
 	require.Equal(t, 1+19+20, strings.Count(exported, "\n"))
 	s.await(standby, "sum(idx_tup_fetch) > 0 from pg_stat_user_tables where relname like 'edges%'")
 
-	saved := unzip(t, afterErasure("caroline", backup.NewCmd(), "-"))
+	saved := unzip(t, afterErasure("caroline", backup.NewBackupCmd(), "-"))
 	require.Contains(t, saved, "alice")
 	require.NotContains(t, saved, "caroline")
 	rows := func(file string) []string { // without the header and the checksum
 		lines := strings.Split(file, "\n")
 		return lines[1 : len(lines)-2]
 	}
-	require.Equal(t, rows(unzip(t, []byte(s.must(backup.NewCmd(), "-")))), rows(saved))
-	require.Contains(t, s.must(backup.NewCmd(), filepath.Join(s.dir, "file"), "--replica", "--output", "json"), `"replica":"the replica `)
+	require.Equal(t, rows(unzip(t, []byte(s.must(backup.NewBackupCmd(), "-")))), rows(saved))
+	require.Contains(t, s.must(backup.NewBackupCmd(), filepath.Join(s.dir, "file"), "--replica", "--output", "json"), `"replica":"the replica `)
 
 	// The primary removes rows that the snapshot needs, while the backup waits for its output.
 	s.exec(primary, "insert into follows select u, 1 from generate_series(2, 100000) u")
@@ -245,7 +245,7 @@ func (s *replicated) check() {
 		s.exec(primary, "vacuum (truncate off) follows")
 		s.catchUp(primary, standby)
 	})
-	_, err := s.run(writerFunc(func(p []byte) (int, error) { conflict(); return len(p), nil }), backup.NewCmd(), "-", "--replica")
+	_, err := s.run(writerFunc(func(p []byte) (int, error) { conflict(); return len(p), nil }), backup.NewBackupCmd(), "-", "--replica")
 	require.ErrorContains(t, err, "conflict with recovery; on the replica, raise max_standby_streaming_delay")
 
 	for want, replicas := range map[string][]string{
@@ -254,7 +254,7 @@ func (s *replicated) check() {
 		"is a standby of another database": {s.replicas[1], s.replicas[0]},
 	} {
 		s.configure(replicas...)
-		_, err := s.run(io.Discard, backup.NewCmd(), "-", "--replica")
+		_, err := s.run(io.Discard, backup.NewBackupCmd(), "-", "--replica")
 		require.ErrorContains(t, err, want)
 		require.Equal(t, cli.Usage, cli.CodeOf(err))
 	}

@@ -14,8 +14,8 @@ import (
 	"likectl/tiers"
 )
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
+// NewBenchCmd returns the command.
+func NewBenchCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench",
 		Short: "Measure the throughput and latency of a tier or a running server",

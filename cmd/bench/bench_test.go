@@ -33,7 +33,7 @@ func TestMain(m *testing.M) { containers.Main(m) }
 
 func execute(t *testing.T, args ...string) (out string, code int, err error) {
 	t.Helper()
-	cmd := NewCmd()
+	cmd := NewBenchCmd()
 	var b bytes.Buffer
 	cmd.SetArgs(args)
 	cmd.SetOut(&b)
@@ -138,7 +138,7 @@ func TestAnInterruptKeepsTheResult(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "r.json")
 		ctx, cancel := context.WithCancel(t.Context())
 		out := &interrupter{cancel: cancel}
-		cmd := NewCmd()
+		cmd := NewBenchCmd()
 		cmd.SetArgs(append(strings.Fields(command+" --workload cold --items 20 --poisson=false --duration 100ms --warmup 0s"),
 			"--url", api, "--admin", admin, "--data", data, "--out", file))
 		cmd.SetOut(out)
@@ -333,7 +333,7 @@ func TestARunFollowsItsFileAndRefusesAStoreInUse(t *testing.T) {
 		require.NoError(t, err)
 		own := likes.Edge{Counter: likes.Likes, User: likes.UserID(user[0]), Item: likes.Item{Type: 1, ID: likes.ItemID(item[0])}}
 		run := func(workload string) error {
-			cmd := NewCmd()
+			cmd := NewBenchCmd()
 			cmd.SetArgs(append([]string{"run", "-c", file}, strings.Fields("--rate 0 --duration 300ms --warmup 0s --connections 1 --items 50 --workload "+workload)...))
 			cmd.SetOut(io.Discard)
 			cmd.SetErr(io.Discard)

@@ -23,16 +23,16 @@ import (
 	"likectl/pkg/retry"
 )
 
-type options struct {
+type changesOptions struct {
 	app.Target
 	cursor, cursorFile string
 	follow             bool
 	counters, causes   []string
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
-	var o options
+// NewChangesCmd returns the command.
+func NewChangesCmd() *cobra.Command {
+	var o changesOptions
 	cmd := &cobra.Command{
 		Use:   "changes [--follow]",
 		Short: "Print the change feed as JSON lines",
@@ -77,7 +77,7 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 	return cmd
 }
 
-func (o *options) print(ctx context.Context, in *app.Service, out, messages io.Writer) error {
+func (o *changesOptions) print(ctx context.Context, in *app.Service, out, messages io.Writer) error {
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
 	only := changes.Selection{Counters: strings.Join(o.counters, ","), Causes: strings.Join(o.causes, ",")}
@@ -103,7 +103,7 @@ func (o *options) print(ctx context.Context, in *app.Service, out, messages io.W
 	}
 }
 
-func (o *options) advance(cursor string) error {
+func (o *changesOptions) advance(cursor string) error {
 	o.cursor = cursor
 	if o.cursorFile == "" {
 		return nil

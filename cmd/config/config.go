@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// NewCmd returns the command with its subcommands.
-func NewCmd() *cobra.Command {
+// NewConfigCmd returns the command with its subcommands.
+func NewConfigCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
 		Short: "Create, show or check the configuration without connecting to anything",
@@ -50,9 +50,9 @@ and no backend is contacted: likectl doctor checks those.`,
 	}
 
 	addSubcommand("print", "Print every key with its value and its origin; secrets are redacted",
-		"  likectl config print -c configs/tier1.yaml\n  LIKECTL_WRITE_LANES=4 likectl config print --output json", Print)
+		"  likectl config print -c configs/tier1.yaml\n  LIKECTL_WRITE_LANES=4 likectl config print --output json", printConfig)
 	addSubcommand("validate", "List all that serve would refuse in the configuration and its files (exit code 2)",
-		"  likectl config validate -c configs/tier1.yaml", Validate)
+		"  likectl config validate -c configs/tier1.yaml", validateConfig)
 	cmd.AddCommand(newInitCmd())
 	return cmd
 }
@@ -71,8 +71,8 @@ func checkStartup(cmd *cobra.Command, e *app.Startup) {
 	}
 }
 
-// Print prints every setting, even if the configuration is invalid.
-func Print(w io.Writer, output cli.Output, e *config.Explained) error {
+// printConfig prints every setting, even if the configuration is invalid.
+func printConfig(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
 		return errors.Join(json.NewEncoder(w).Encode(e.Settings), usage.Mark(e.Err()))
 	}
@@ -96,8 +96,8 @@ type verdict struct {
 	Problems []config.Problem `json:"problems"`
 }
 
-// Validate reports the problems in a configuration, or prints that it is valid.
-func Validate(w io.Writer, output cli.Output, e *config.Explained) error {
+// validateConfig reports the problems in a configuration, or prints that it is valid.
+func validateConfig(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
 		v := verdict{e.File, len(e.Problems) == 0, append([]config.Problem{}, e.Problems...)}
 		return errors.Join(json.NewEncoder(w).Encode(v), usage.Mark(e.Err()))

@@ -19,11 +19,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// maxLimit limits the page size, since a page is held in memory.
-const maxLimit = 100_000
+// maxDeadLetters limits the page size, since a page is held in memory.
+const maxDeadLetters = 100_000
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// dlqOptions are the parsed flags and arguments.
+type dlqOptions struct {
 	Config config.Config
 	Output cli.Output
 	deadletter.Filter
@@ -38,12 +38,14 @@ type Options struct {
 type logs func(ctx context.Context, cfg config.Config) (main, dead store.Log, closeBoth func(context.Context) error, err error)
 
 // run is a function that implements a subcommand.
-type run func(ctx context.Context, w io.Writer, open logs, o Options) error
+type run func(ctx context.Context, w io.Writer, open logs, o dlqOptions) error
 
-// NewCmd returns the command with its subcommands.
-func NewCmd() *cobra.Command { return newCmd(installation.OpenLogs, List, Replay) }
+// NewDLQCmd returns the command with its subcommands.
+func NewDLQCmd() *cobra.Command {
+	return newDLQCmd(installation.OpenLogs, listDeadLetters, replayDeadLetters)
+}
 
-func newCmd(open logs, list, replay run) *cobra.Command {
+func newDLQCmd(open logs, list, replay run) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dlq",
 		Short: "Inspect and replay dead letters: log records that could not be applied",
@@ -56,12 +58,12 @@ keeps its timestamp, and a view or share counts once within events.retention.`,
 		Args: cobra.NoArgs,
 	}
 	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the topics and their brokers")
-	cmd.AddCommand(newListCmd(open, list), newReplayCmd(open, replay))
+	cmd.AddCommand(newDLQListCmd(open, list), newReplayCmd(open, replay))
 	return cmd
 }
 
-func newListCmd(open logs, list run) *cobra.Command {
-	var o Options
+func newDLQListCmd(open logs, list run) *cobra.Command {
+	var o dlqOptions
 	var after string
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -82,8 +84,8 @@ value. Nothing is changed.`,
 	cli.OutputFlag(cmd, &o.Output)
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
-		if o.Limit < 1 || o.Limit > maxLimit {
-			return cli.Usagef("--limit is %d, want 1 to %d", o.Limit, maxLimit)
+		if o.Limit < 1 || o.Limit > maxDeadLetters {
+			return cli.Usagef("--limit is %d, want 1 to %d", o.Limit, maxDeadLetters)
 		}
 		if after != "" {
 			if o.After, err = deadletter.ParseCursor(after); err != nil {
@@ -99,7 +101,7 @@ value. Nothing is changed.`,
 }
 
 func newReplayCmd(open logs, replay run) *cobra.Command {
-	var o Options
+	var o dlqOptions
 	cmd := &cobra.Command{
 		Use:   "replay",
 		Short: "Append dead letters that are readable now to the log",
@@ -149,7 +151,7 @@ func filterFlags(cmd *cobra.Command, f *deadletter.Filter) *times {
 }
 
 // complete parses --since and --until into o, and checks that Kafka is configured.
-func (o *Options) complete(t *times) (err error) {
+func (o *dlqOptions) complete(t *times) (err error) {
 	now := time.Now()
 	if o.Since, err = cli.ParseTime("--since", t.since, now); err != nil {
 		return err
@@ -167,8 +169,8 @@ func (o *Options) complete(t *times) (err error) {
 	return nil
 }
 
-// List prints a page of dead letters.
-func List(ctx context.Context, w io.Writer, open logs, o Options) error {
+// listDeadLetters prints a page of dead letters.
+func listDeadLetters(ctx context.Context, w io.Writer, open logs, o dlqOptions) error {
 	return withLogs(ctx, open, o, func(_, dead store.Log) error {
 		letters, more, err := deadletter.List(ctx, dead, o.Filter, o.After, o.Limit)
 		if err != nil {
@@ -178,8 +180,8 @@ func List(ctx context.Context, w io.Writer, open logs, o Options) error {
 	})
 }
 
-// Replay appends dead letters to the log again, or lists them in a dry run.
-func Replay(ctx context.Context, w io.Writer, open logs, o Options) error {
+// replayDeadLetters appends dead letters to the log again, or lists them in a dry run.
+func replayDeadLetters(ctx context.Context, w io.Writer, open logs, o dlqOptions) error {
 	return withLogs(ctx, open, o, func(log, dead store.Log) error {
 		if !o.DryRun {
 			if err := installation.CheckAppend(ctx, o.Config); err != nil {
@@ -193,7 +195,7 @@ func Replay(ctx context.Context, w io.Writer, open logs, o Options) error {
 }
 
 // withLogs opens the log and the dead-letter topic, calls fn, and closes both.
-func withLogs(ctx context.Context, open logs, o Options, fn func(main, dead store.Log) error) (err error) {
+func withLogs(ctx context.Context, open logs, o dlqOptions, fn func(main, dead store.Log) error) (err error) {
 	log, dead, closeBoth, err := open(ctx, o.Config)
 	if err != nil {
 		return explainOpenError(o.Config.File(), err)

@@ -51,25 +51,25 @@ func letters() []deadletter.Letter {
 	return all
 }
 
-// stand runs the command on in-memory logs.
-type stand struct {
+// dlqFixture runs the command on in-memory logs.
+type dlqFixture struct {
 	log, dead *storetest.MemoryLog
 	closed    int
 }
 
-func newStand(t *testing.T) *stand {
+func newDLQFixture(t *testing.T) *dlqFixture {
 	t.Helper()
 	t.Setenv("LIKECTL_KAFKA_ADDRS", "127.0.0.1:9092")
-	s := &stand{log: storetest.NewMemoryLog(4), dead: storetest.NewMemoryLog(2)}
+	s := &dlqFixture{log: storetest.NewMemoryLog(4), dead: storetest.NewMemoryLog(2)}
 	require.NoError(t, deadletter.Append(t.Context(), s.dead, letters()))
 	return s
 }
 
-func (s *stand) run(t *testing.T, args ...string) (string, error) {
+func (s *dlqFixture) run(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	return execute(t, newCmd(func(context.Context, config.Config) (store.Log, store.Log, func(context.Context) error, error) {
+	return execute(t, newDLQCmd(func(context.Context, config.Config) (store.Log, store.Log, func(context.Context) error, error) {
 		return s.log, s.dead, func(context.Context) error { s.closed++; return nil }, nil
-	}, List, Replay), args)
+	}, listDeadLetters, replayDeadLetters), args)
 }
 
 func execute(t *testing.T, cmd *cobra.Command, args []string) (string, error) {
@@ -83,7 +83,7 @@ func execute(t *testing.T, cmd *cobra.Command, args []string) (string, error) {
 }
 
 func TestList(t *testing.T) {
-	s := newStand(t)
+	s := newDLQFixture(t)
 	out, err := s.run(t, "list")
 	require.NoError(t, err)
 	require.Equal(t, strings.Join([]string{
@@ -127,7 +127,7 @@ func TestList(t *testing.T) {
 	require.Contains(t, out, "3:2")
 }
 
-func (s *stand) appended() (n int) {
+func (s *dlqFixture) appended() (n int) {
 	for p := range s.log.Partitions() {
 		n += len(s.log.Records(p))
 	}
@@ -135,7 +135,7 @@ func (s *stand) appended() (n int) {
 }
 
 func TestReplayIsDryUnlessItIsToldOtherwise(t *testing.T) {
-	s := newStand(t)
+	s := newDLQFixture(t)
 	for _, args := range [][]string{{"replay"}, {"replay", "--dry-run"}} {
 		out, err := s.run(t, args...)
 		require.NoError(t, err)
@@ -167,7 +167,7 @@ func TestReplayIsDryUnlessItIsToldOtherwise(t *testing.T) {
 }
 
 func TestAReplayThatBreaksOffSaysWhatToDo(t *testing.T) {
-	s := newStand(t)
+	s := newDLQFixture(t)
 	s.log.OnAppend(func(store.Part) storetest.LogFault {
 		return storetest.LogFault{After: likes.Errorf(likes.ErrUncertain, "the answer was lost")}
 	})
@@ -183,7 +183,7 @@ func TestAReplayThatBreaksOffSaysWhatToDo(t *testing.T) {
 }
 
 func TestWhatIsWrongWithACallIsSaid(t *testing.T) {
-	s := newStand(t)
+	s := newDLQFixture(t)
 	for args, says := range map[string]string{
 		"list --limit 0":                "--limit is 0, want 1 to 100000",
 		"list --after x":                "--after",
@@ -205,11 +205,11 @@ func TestWhatIsWrongWithACallIsSaid(t *testing.T) {
 }
 
 func TestExamplesParse(t *testing.T) {
-	nothing := func(context.Context, io.Writer, logs, Options) error { return nil }
-	for _, sub := range NewCmd().Commands() {
+	nothing := func(context.Context, io.Writer, logs, dlqOptions) error { return nil }
+	for _, sub := range NewDLQCmd().Commands() {
 		for line := range strings.Lines(sub.Example) {
 			_, command, _ := strings.Cut(line, "likectl dlq ")
-			cmd := newCmd(nil, nothing, nothing)
+			cmd := newDLQCmd(nil, nothing, nothing)
 			cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
 			require.NoError(t, cmd.Execute(), line)
 		}
@@ -225,7 +225,7 @@ func TestWithKafka(t *testing.T) {
 	} {
 		t.Setenv("LIKECTL_KAFKA_"+k, v)
 	}
-	_, err := execute(t, NewCmd(), []string{"list"})
+	_, err := execute(t, NewDLQCmd(), []string{"list"})
 	require.ErrorContains(t, err, name)
 	require.ErrorContains(t, err, "there is no such topic")
 	require.ErrorContains(t, err, "with -c")
@@ -240,7 +240,7 @@ func TestWithKafka(t *testing.T) {
 		return l
 	}
 	log, dead := open(name), open(name+"-dead")
-	out, err := execute(t, NewCmd(), []string{"list", "-o", "json"})
+	out, err := execute(t, NewDLQCmd(), []string{"list", "-o", "json"})
 	require.NoError(t, err)
 	require.Equal(t, "[]\n", out)
 	recent := letters()
@@ -248,7 +248,7 @@ func TestWithKafka(t *testing.T) {
 		recent[i].SetAside = time.Now() // the broker deletes records that are older than the topic's retention
 	}
 	require.NoError(t, deadletter.Append(t.Context(), dead, recent))
-	out, err = execute(t, NewCmd(), []string{"replay", "--dry-run=false"})
+	out, err = execute(t, NewDLQCmd(), []string{"replay", "--dry-run=false"})
 	require.NoError(t, err)
 	require.Contains(t, out, "1 dead letter replayed, 2 cannot be yet")
 	bounds, err := log.Bounds(t.Context())
@@ -258,7 +258,7 @@ func TestWithKafka(t *testing.T) {
 		n += b.End
 	}
 	require.EqualValues(t, 1, n)
-	out, err = execute(t, NewCmd(), []string{"list"})
+	out, err = execute(t, NewDLQCmd(), []string{"list"})
 	require.NoError(t, err)
 	require.Equal(t, 3, strings.Count(out, "\n"))
 }

@@ -35,8 +35,8 @@ type letter struct {
 
 func newLetter(l *deadletter.Letter) letter {
 	out := letter{
-		Place: l.Cursor().String(), SetAside: stamp(l.SetAside), Topic: l.Topic, Partition: l.Partition, Offset: l.Offset,
-		AppendedAt: stamp(l.Time), Reason: l.Reason, CutBytes: l.Cut,
+		Place: l.Cursor().String(), SetAside: deadLetterTime(l.SetAside), Topic: l.Topic, Partition: l.Partition, Offset: l.Offset,
+		AppendedAt: deadLetterTime(l.Time), Reason: l.Reason, CutBytes: l.Cut,
 	}
 	_, err := deadletter.Readable(l)
 	out.Replayable, out.Why = err == nil, text(err)
@@ -60,7 +60,7 @@ func text(err error) string {
 	return err.Error()
 }
 
-func printLetters(w io.Writer, o Options, letters []deadletter.Letter, more bool) error {
+func printLetters(w io.Writer, o dlqOptions, letters []deadletter.Letter, more bool) error {
 	if o.Output == cli.JSON {
 		out := make([]letter, len(letters))
 		for i := range letters {
@@ -75,7 +75,7 @@ func printLetters(w io.Writer, o Options, letters []deadletter.Letter, more bool
 		if _, err := deadletter.Readable(l); err != nil {
 			can = "no"
 		}
-		table = append(table, []string{stamp(l.SetAside), sanitize(l.String()), stamp(l.Time), strconv.Itoa(len(l.Key) + len(l.Value) + l.Cut), can, sanitize(l.Reason)})
+		table = append(table, []string{deadLetterTime(l.SetAside), sanitize(l.String()), deadLetterTime(l.Time), strconv.Itoa(len(l.Key) + len(l.Value) + l.Cut), can, sanitize(l.Reason)})
 	}
 	err := cli.PrintTable(w, table)
 	if more {
@@ -95,7 +95,7 @@ func sanitize(s string) string {
 	}, s)
 }
 
-func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+func deadLetterTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // replayed is a dead letter's outcome in JSON.
 type replayed struct {
@@ -121,7 +121,7 @@ type summary struct {
 // command is interrupted.
 type printer struct {
 	w   io.Writer
-	o   Options
+	o   dlqOptions
 	err error
 }
 

@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/doctor"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// doctorOptions are the parsed flags and arguments.
+type doctorOptions struct {
 	Config config.Config
 	// Instances is the number of servers that will share the backends, 1 or more.
 	Instances int
@@ -28,11 +28,11 @@ type Options struct {
 // maxInstances is the upper limit of --instances. Each instance needs its own id, and there are only this many ids.
 const maxInstances = 4096
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command { return newCmd(Run) }
+// NewDoctorCmd returns the command.
+func NewDoctorCmd() *cobra.Command { return newDoctorCmd(runDoctor) }
 
-func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command {
-	var o Options
+func newDoctorCmd(run func(context.Context, io.Writer, doctorOptions) error) *cobra.Command {
+	var o doctorOptions
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Check the configuration, this machine and every backend",
@@ -67,8 +67,8 @@ The exit code is 1 if anything failed, else 0.`,
 	return cmd
 }
 
-// Run performs the checks, prints them, and returns an error if any failed.
-func Run(ctx context.Context, w io.Writer, o Options) error {
+// runDoctor performs the checks, prints them, and returns an error if any failed.
+func runDoctor(ctx context.Context, w io.Writer, o doctorOptions) error {
 	report := findings(app.Diagnose(ctx, o.Config, o.Instances))
 	if ctx.Err() != nil {
 		return cli.WithCode(cli.Interrupted, errors.New("interrupted; nothing was changed"))

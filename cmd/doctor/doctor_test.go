@@ -22,11 +22,11 @@ func TestTheReportFitsTheScreen(t *testing.T) {
 	}
 }
 
-func TestExamplesParse(t *testing.T) {
+func TestDoctorExamplesParse(t *testing.T) {
 	t.Setenv("LIKECTL_POSTGRES_DSN", "")
-	for line := range strings.Lines(NewCmd().Example) {
+	for line := range strings.Lines(NewDoctorCmd().Example) {
 		_, command, _ := strings.Cut(line, "likectl doctor")
-		cmd := newCmd(func(context.Context, io.Writer, Options) error { return nil })
+		cmd := newDoctorCmd(func(context.Context, io.Writer, doctorOptions) error { return nil })
 		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
 		require.NoError(t, cmd.Execute(), line)
 	}

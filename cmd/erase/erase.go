@@ -19,8 +19,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// eraseOptions are the parsed flags and arguments.
+type eraseOptions struct {
 	// User is the user to erase. If Into is not 0, User is merged into that user.
 	User, Into likes.UserID
 	// Name and IntoName are the ids of User and Into as typed on the command line.
@@ -34,13 +34,13 @@ type Options struct {
 	app.Target
 }
 
-type runFunc func(ctx context.Context, out, errOut io.Writer, o Options) error
+type runFunc func(ctx context.Context, out, errOut io.Writer, o eraseOptions) error
 
-// NewCmd returns the command `likectl erase`.
-func NewCmd() *cobra.Command { return newCmd(run, verify, status, resume) }
+// NewEraseCmd returns the command `likectl erase`.
+func NewEraseCmd() *cobra.Command { return newEraseCmd(runErase, verify, status, resume) }
 
-func newCmd(run, verify, status, resume runFunc) *cobra.Command {
-	var o Options
+func newEraseCmd(run, verify, status, resume runFunc) *cobra.Command {
+	var o eraseOptions
 	cmd := &cobra.Command{
 		Use:   "erase --user ID",
 		Short: "Erase a user, with a receipt; it cannot be undone",
@@ -122,11 +122,11 @@ If a check fails, the exit code is 4 and the output says why.`,
 	return cmd
 }
 
-// NewMergeCmd returns the command `likectl merge-users`.
-func NewMergeCmd() *cobra.Command { return newMergeCmd(run) }
+// NewMergeUsersCmd returns the command `likectl merge-users`.
+func NewMergeUsersCmd() *cobra.Command { return newMergeUsersCmd(runErase) }
 
-func newMergeCmd(run runFunc) *cobra.Command {
-	var o Options
+func newMergeUsersCmd(run runFunc) *cobra.Command {
+	var o eraseOptions
 	cmd := &cobra.Command{
 		Use:   "merge-users --from ID --into ID",
 		Short: "Move a user's likes to another user and erase the first; it cannot be undone",
@@ -176,7 +176,7 @@ func CheckRate(n int) error {
 	return nil
 }
 
-func (o *Options) checkUser(flag, text string) error {
+func (o *eraseOptions) checkUser(flag, text string) error {
 	if text == "" {
 		return cli.Usagef("%s is missing, want the id of a user; nothing was changed", flag)
 	}
@@ -187,7 +187,7 @@ func (o *Options) checkUser(flag, text string) error {
 }
 
 // resolve sets User and Into to the stored keys for Name and IntoName.
-func (o *Options) resolve(ctx context.Context, codec ids.Codec, mode ids.Mode) (err error) {
+func (o *eraseOptions) resolve(ctx context.Context, codec ids.Codec, mode ids.Mode) (err error) {
 	if o.IntoName != "" {
 		o.Into, err = installation.Key[likes.UserID](ctx, codec, ids.Users, mode, o.IntoName)
 	}

@@ -54,8 +54,8 @@ func stamp(t time.Time) string {
 
 func number(n int64) string { return strconv.FormatInt(n, 10) }
 
-// preview is the output of a dry run.
-type preview struct {
+// erasePreview is the output of a dry run.
+type erasePreview struct {
 	User       string `json:"user_id"`
 	Into       string `json:"into_user_id,omitempty"`
 	Target     string `json:"target"`
@@ -73,7 +73,7 @@ const (
 	stateFinished   = "erased"
 )
 
-func dryRun(ctx context.Context, out io.Writer, o Options, e *app.Service) error {
+func dryRun(ctx context.Context, out io.Writer, o eraseOptions, e *app.Service) error {
 	at, begun, err := e.Erasure(ctx, o.User)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func dryRun(ctx context.Context, out io.Writer, o Options, e *app.Service) error
 	if err != nil {
 		return err
 	}
-	p := preview{
+	p := erasePreview{
 		User: o.Name, Into: o.IntoName, Target: e.Name, DryRun: true, State: stateOf(at, begun),
 		Edges: left.Edges, Tombstones: left.Tombstones, Relations: left.Relations,
 	}
@@ -124,7 +124,7 @@ type verdict struct {
 	Findings []erase.Finding `json:"findings"`
 }
 
-func printFindings(w io.Writer, o Options, target string, found []erase.Finding) error {
+func printFindings(w io.Writer, o eraseOptions, target string, found []erase.Finding) error {
 	if o.Output == cli.JSON {
 		return writeJSON(w, verdict{o.Name, target, len(found) == 0, append([]erase.Finding{}, found...)})
 	}

@@ -24,7 +24,7 @@ import (
 )
 
 // withInstallation opens the installation for erasing users, calls do, and closes the installation.
-func withInstallation(ctx context.Context, o Options, do func(*app.Service) error) (err error) {
+func withInstallation(ctx context.Context, o eraseOptions, do func(*app.Service) error) (err error) {
 	e, err := o.Open(ctx, installation.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
@@ -33,8 +33,8 @@ func withInstallation(ctx context.Context, o Options, do func(*app.Service) erro
 	return do(e)
 }
 
-// run erases or merges a user and prints the receipt.
-func run(ctx context.Context, out, errOut io.Writer, o Options) error {
+// runErase erases or merges a user and prints the receipt.
+func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
 	return withInstallation(ctx, o, func(e *app.Service) error {
 		if err := checkReceiptFile(ctx, o, e); err != nil {
 			return err
@@ -69,7 +69,7 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) error {
 }
 
 // checkReceiptFile fails if the receipt would replace anything but an earlier receipt for the same user.
-func checkReceiptFile(ctx context.Context, o Options, e *app.Service) error {
+func checkReceiptFile(ctx context.Context, o eraseOptions, e *app.Service) error {
 	info, _ := os.Stat(o.Receipt) // creating the file reports a bad path
 	if info == nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return nil
@@ -107,7 +107,7 @@ func save(file *export.File, receipt erase.Receipt, err error) error {
 }
 
 // eraseUser erases or merges the user, waits for completion, and returns the receipt.
-func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Service) (erase.Receipt, error) {
+func eraseUser(ctx context.Context, errOut io.Writer, o eraseOptions, e *app.Service) (erase.Receipt, error) {
 	left, err := e.Remains(ctx, o.User)
 	if err != nil {
 		return erase.Receipt{}, cli.Unchanged(err)
@@ -171,7 +171,7 @@ func explainFailure(ctx context.Context, sum erase.Summary, err error) error {
 	}
 }
 
-func verify(ctx context.Context, out, _ io.Writer, o Options) error {
+func verify(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 	var receipt *erase.Receipt
 	if o.Receipt != "" {
 		r, err := readReceipt(o.Receipt)
@@ -220,10 +220,10 @@ func readReceipt(path string) (erase.Receipt, error) {
 		return erase.Receipt{}, err
 	}
 	defer func() { _ = f.Close() }() // read-only, so a close error loses nothing
-	return erase.ReadReceipt(bounded.Decode(f))
+	return erase.ReadReceipt(bounded.DecodeText(f))
 }
 
-func status(ctx context.Context, out, _ io.Writer, o Options) error {
+func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 	return withInstallation(ctx, o, func(e *app.Service) error {
 		users, err := e.Unfinished(ctx, store.MaxErase)
 		if err != nil {
@@ -253,7 +253,7 @@ func status(ctx context.Context, out, _ io.Writer, o Options) error {
 	})
 }
 
-func resume(ctx context.Context, out, errOut io.Writer, o Options) error {
+func resume(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
 	return withInstallation(ctx, o, func(e *app.Service) error {
 		var users atomic.Int64
 		bar := progress.Start(errOut, "users", func() progress.Sample { return progress.Sample{Done: users.Load()} })

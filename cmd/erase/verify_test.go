@@ -16,7 +16,7 @@ import (
 
 func execute(t *testing.T, args ...string) (out string, err error) {
 	t.Helper()
-	cmd := NewCmd()
+	cmd := NewEraseCmd()
 	var stdout bytes.Buffer
 	cmd.SetArgs(args)
 	cmd.SetOut(&stdout)

@@ -18,13 +18,13 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// exportOptions are the parsed flags and arguments.
+type exportOptions struct {
 	// Path is the output file, or "-" for standard output.
 	Path   string
 	Format export.Format
 	// Kind is set for an export of items, blocks or follows.
-	Kind bulk.Table
+	Kind bulk.CatalogTable
 	// Counter and User, if set, limit the export to the edges of that counter or user.
 	Counter string
 	User    string
@@ -37,11 +37,11 @@ type Options struct {
 	app.Target
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command { return newCmd(run) }
+// NewExportCmd returns the command.
+func NewExportCmd() *cobra.Command { return newExportCmd(runExport) }
 
-func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) error) *cobra.Command {
-	var o Options
+func newExportCmd(run func(ctx context.Context, out, errOut io.Writer, o exportOptions) error) *cobra.Command {
+	var o exportOptions
 	var format, kind string
 	cmd := &cobra.Command{
 		Use:   "export",
@@ -136,7 +136,7 @@ func formatOf(name, path string, out io.Writer) (f export.Format, err error) {
 }
 
 // name returns the name of the output for use in messages.
-func (o Options) name() string {
+func (o exportOptions) name() string {
 	if o.Path == "-" {
 		return "standard output"
 	}

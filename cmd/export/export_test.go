@@ -28,8 +28,8 @@ import (
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
-// execute runs a command and returns what it printed and its exit code.
-func execute(ctx context.Context, cmd *cobra.Command, args ...string) (out, errOut string, code int, err error) {
+// executeExport runs a command and returns what it printed and its exit code.
+func executeExport(ctx context.Context, cmd *cobra.Command, args ...string) (out, errOut string, code int, err error) {
 	var stdout, stderr bytes.Buffer
 	cmd.SetArgs(args)
 	cmd.SetOut(&stdout)
@@ -48,9 +48,9 @@ const likesFile = `user_id,item_type,item_id,action,liked_at,counter
 3,reel,9223372036854775807,like,2024-05-06T07:08:12Z,likes
 `
 
-func importInto(t *testing.T, path string, store ...string) {
+func importBack(t *testing.T, path string, store ...string) {
 	t.Helper()
-	_, _, code, err := execute(t.Context(), imports.NewCmd(), append([]string{path}, store...)...)
+	_, _, code, err := executeExport(t.Context(), imports.NewImportCmd(), append([]string{path}, store...)...)
 	require.NoError(t, err)
 	require.Zero(t, code)
 }
@@ -65,14 +65,14 @@ func TestRoundTripBetweenPostgresAndSQLite(t *testing.T) {
 	require.NoError(t, os.WriteFile(in, []byte(likesFile), 0o600))
 	remote := []string{"--dsn", dsn, "--data", filepath.Join(dir, "remote")}
 	embedded := []string{"--data", filepath.Join(dir, "embedded")}
-	importInto(t, in, remote...)
+	importBack(t, in, remote...)
 
-	out, errOut, _, err := execute(t.Context(), NewCmd(), append(remote, "-o", first)...)
+	out, errOut, _, err := executeExport(t.Context(), NewExportCmd(), append(remote, "-o", first)...)
 	require.NoError(t, err)
 	require.Empty(t, out)
 	require.Contains(t, errOut, "exported 3 likes and 1 save to "+first)
-	importInto(t, first, append(embedded, "--create")...)
-	_, _, _, err = execute(t.Context(), NewCmd(), append(embedded, "-o", second)...)
+	importBack(t, first, append(embedded, "--create")...)
+	_, _, _, err = executeExport(t.Context(), NewExportCmd(), append(embedded, "-o", second)...)
 	require.NoError(t, err)
 	a, err := os.ReadFile(first)
 	require.NoError(t, err)
@@ -81,7 +81,7 @@ func TestRoundTripBetweenPostgresAndSQLite(t *testing.T) {
 	require.Equal(t, a, b)
 	require.Equal(t, []byte{0x1f, 0x8b}, a[:2], "gzipped")
 
-	text, _, _, err := execute(t.Context(), NewCmd(), append(embedded, "--format", "csv")...)
+	text, _, _, err := executeExport(t.Context(), NewExportCmd(), append(embedded, "--format", "csv")...)
 	require.NoError(t, err)
 	require.Regexp(t, `(?s)^user_id,item_type,item_id,liked_at,counter
 1,post,1,2024-05-06T07:08:09.123456Z,likes
@@ -91,7 +91,7 @@ func TestRoundTripBetweenPostgresAndSQLite(t *testing.T) {
 $`, text)
 
 	// One user's export is JSON and includes saves. It is the same through the server and directly.
-	text, _, _, err = execute(t.Context(), NewCmd(), append(remote, "--user", "2", "--format", "jsonl")...)
+	text, _, _, err = executeExport(t.Context(), NewExportCmd(), append(remote, "--user", "2", "--format", "jsonl")...)
 	require.NoError(t, err)
 	require.Equal(t, 2, strings.Count(text, "\n"))
 	for line := range strings.Lines(text) {
@@ -119,9 +119,9 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for path, want := range map[string]string{filepath.Join(dir, "x.csv"): "no file was written", "-": "up to 0 lines"} {
-		o := Options{Path: path, Format: "csv"}
+		o := exportOptions{Path: path, Format: "csv"}
 		sum, err := exportTo(ctx, io.Discard, io.Discard, o, in)
-		err = explain(ctx, o, sum, err)
+		err = explainExportError(ctx, o, sum, err)
 		require.ErrorContains(t, err, want)
 		require.Equal(t, cli.Interrupted, cli.CodeOf(err))
 	}
@@ -147,9 +147,9 @@ func TestInterruptedWhileConnecting(t *testing.T) {
 	}()
 	cfg := config.Default()
 	cfg.Postgres.DSN = config.Secret("postgres://likectl@" + silent.Addr().String() + "/likes")
-	o := Options{Path: filepath.Join(t.TempDir(), "x.csv"), Format: "csv", Target: app.Target{Config: cfg}}
+	o := exportOptions{Path: filepath.Join(t.TempDir(), "x.csv"), Format: "csv", Target: app.Target{Config: cfg}}
 
-	err = run(ctx, io.Discard, io.Discard, o)
+	err = runExport(ctx, io.Discard, io.Discard, o)
 
 	require.ErrorContains(t, err, "interrupted; no file was written")
 	require.Equal(t, cli.Interrupted, cli.CodeOf(err))
@@ -164,7 +164,7 @@ func withSecret(t *testing.T) string {
 	return dir
 }
 
-func TestUsageErrors(t *testing.T) {
+func TestExportUsageErrors(t *testing.T) {
 	for _, c := range []struct {
 		want string
 		args []string
@@ -179,7 +179,7 @@ func TestUsageErrors(t *testing.T) {
 		{"--admin:", []string{"--admin", "nowhere", "--data", withSecret(t)}},
 	} {
 		t.Run(c.want, func(t *testing.T) {
-			_, _, code, err := execute(t.Context(), NewCmd(), c.args...)
+			_, _, code, err := executeExport(t.Context(), NewExportCmd(), c.args...)
 			require.ErrorContains(t, err, c.want)
 			require.Equal(t, cli.Usage, code)
 		})
@@ -197,11 +197,11 @@ func TestFormatFollowsTheName(t *testing.T) {
 	}
 }
 
-func TestExamplesParse(t *testing.T) {
+func TestExportExamplesParse(t *testing.T) {
 	t.Setenv("LIKECTL_POSTGRES_DSN", "")
-	for line := range strings.Lines(NewCmd().Example) {
+	for line := range strings.Lines(NewExportCmd().Example) {
 		_, command, _ := strings.Cut(line, "likectl export ")
-		cmd := newCmd(func(context.Context, io.Writer, io.Writer, Options) error { return nil })
+		cmd := newExportCmd(func(context.Context, io.Writer, io.Writer, exportOptions) error { return nil })
 		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
 		require.NoError(t, cmd.Execute(), line)
 	}
@@ -213,9 +213,9 @@ func TestPseudonymsRotate(t *testing.T) {
 	in, saltFile := filepath.Join(dir, "in.csv"), filepath.Join(dir, "salt")
 	require.NoError(t, os.WriteFile(in, []byte(likesFile), 0o600))
 	store := []string{"--data", filepath.Join(dir, "data")}
-	importInto(t, in, append(store, "--create")...)
+	importBack(t, in, append(store, "--create")...)
 	names := func() map[string]bool {
-		text, _, _, err := execute(t.Context(), NewCmd(), append(store, "--pseudonymise", "--salt-file", saltFile, "--rotate-after", "7d")...)
+		text, _, _, err := executeExport(t.Context(), NewExportCmd(), append(store, "--pseudonymise", "--salt-file", saltFile, "--rotate-after", "7d")...)
 		require.NoError(t, err)
 		all := map[string]bool{}
 		for line := range strings.Lines(text) {
@@ -245,7 +245,7 @@ func TestPseudonymsRotate(t *testing.T) {
 	require.NoError(t, err)
 	require.NotContains(t, string(b), old, "the old salt is gone")
 	require.NoError(t, os.Chmod(saltFile, 0o644))
-	_, _, code, err := execute(t.Context(), NewCmd(), append(store, "--pseudonymise", "--salt-file", saltFile)...)
+	_, _, code, err := executeExport(t.Context(), NewExportCmd(), append(store, "--pseudonymise", "--salt-file", saltFile)...)
 	require.ErrorContains(t, err, "0644")
 	require.Equal(t, cli.Failure, code)
 }
@@ -258,7 +258,7 @@ func TestAnExportFinishesWithoutLostTextIDs(t *testing.T) {
 	store, path := []string{"--dsn", dsn, "--data", filepath.Join(dir, "data")}, filepath.Join(dir, "file.csv")
 	load := func(text string, args ...string) {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-		importInto(t, path, append(args, store...)...)
+		importBack(t, path, append(args, store...)...)
 	}
 	load("user_id,item_type,item_id\nann,post,kept\nann,post,lost\nbob,post,kept\n")
 	load("item_type,item_id,owner_id,visibility\npost,kept,bob,private\npost,lost,ann,private\n", "--kind", "items")
@@ -269,7 +269,7 @@ func TestAnExportFinishesWithoutLostTextIDs(t *testing.T) {
 	require.NoError(t, err)
 
 	for kind, want := range map[string]string{"likes": `"ann",post,"kept",.*`, "items": `post,"kept",,private,live,shown`} {
-		_, _, code, err := execute(t.Context(), NewCmd(), append([]string{"--kind", kind, "-o", path}, store...)...)
+		_, _, code, err := executeExport(t.Context(), NewExportCmd(), append([]string{"--kind", kind, "-o", path}, store...)...)
 		require.ErrorContains(t, err, "leaves out 2 of its rows")
 		require.Equal(t, 1, code)
 		text, err := os.ReadFile(path)
@@ -277,7 +277,7 @@ func TestAnExportFinishesWithoutLostTextIDs(t *testing.T) {
 		require.Regexp(t, "^.*\n"+want+"\n$", string(text))
 	}
 	load("user_id,item_type,item_id\nbob,post,lost\n")
-	out, _, _, err := execute(t.Context(), NewCmd(), store...)
+	out, _, _, err := executeExport(t.Context(), NewExportCmd(), store...)
 	require.NoError(t, err)
 	require.Equal(t, 5, strings.Count(out, "\n"), "the ids are back with their rows")
 }

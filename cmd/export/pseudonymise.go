@@ -39,7 +39,7 @@ export as personal data. It cannot be imported.
 `
 
 // addPseudonymise adds the flags, and returns a function that checks them against the other options.
-func addPseudonymise(cmd *cobra.Command) func(o Options) (Pseudonymise, error) {
+func addPseudonymise(cmd *cobra.Command) func(o exportOptions) (Pseudonymise, error) {
 	set := cmd.Flags()
 	const month = 30 * 24 * time.Hour
 	var p Pseudonymise
@@ -50,7 +50,7 @@ func addPseudonymise(cmd *cobra.Command) func(o Options) (Pseudonymise, error) {
 	set.Var(&rotate, "rotate-after", "age at which the salt is replaced, 1h to 3650d")
 	set.BoolVar(&p.ExactTime, "exact-time", false, "with --pseudonymise, keep liked_at to the microsecond instead of the day")
 
-	return func(o Options) (Pseudonymise, error) {
+	return func(o exportOptions) (Pseudonymise, error) {
 		p.RotateAfter = time.Duration(rotate)
 		if !enabled {
 			for _, name := range []string{"salt-file", "rotate-after", "exact-time"} {
@@ -95,7 +95,7 @@ func (p Pseudonymise) open(errOut io.Writer) (*export.Pseudonyms, error) {
 	if p.SaltFile == "" {
 		return nil, nil
 	}
-	salt, made, err := pseudonym.Open(p.SaltFile, p.RotateAfter, time.Now())
+	salt, made, err := pseudonym.OpenSalt(p.SaltFile, p.RotateAfter, time.Now())
 	if err != nil {
 		return nil, err
 	}

@@ -17,11 +17,11 @@ import (
 	"likectl/pkg/progress"
 )
 
-// run exports the edges and prints their number.
-func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
+// runExport exports the edges and prints their number.
+func runExport(ctx context.Context, out, errOut io.Writer, o exportOptions) (err error) {
 	s, err := o.Open(ctx, installation.Options{Replica: o.Replica})
 	if err != nil && ctx.Err() != nil {
-		return explain(ctx, o, export.Summary{}, err)
+		return explainExportError(ctx, o, export.Summary{}, err)
 	}
 	if err != nil {
 		return fmt.Errorf("nothing was exported: %w", err)
@@ -33,7 +33,7 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 		err := s.Barrier(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return explain(ctx, o, export.Summary{}, ctx.Err())
+			return explainExportError(ctx, o, export.Summary{}, ctx.Err())
 		case err != nil:
 			return fmt.Errorf("nothing was exported: %w; --no-wait exports without them", err)
 		}
@@ -45,7 +45,7 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 			"Their rows are still stored, and are exported again after the next write that names the id", err, o.name())
 	}
 	if err != nil {
-		return explain(ctx, o, sum, err)
+		return explainExportError(ctx, o, sum, err)
 	}
 
 	if o.Kind != "" {
@@ -63,23 +63,23 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 }
 
 // exportTo writes the export to o.Path, or to out if the path is "-". A file appears only once it is complete.
-func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *app.Service) (export.Summary, error) {
+func exportTo(ctx context.Context, out, errOut io.Writer, o exportOptions, s *app.Service) (export.Summary, error) {
 	if o.Path == "-" {
-		return write(ctx, out, errOut, o, s)
+		return writeExport(ctx, out, errOut, o, s)
 	}
 	file, err := export.Create(o.Path)
 	if err != nil {
 		return export.Summary{}, err
 	}
-	sum, err := write(ctx, file, errOut, o, s)
+	sum, err := writeExport(ctx, file, errOut, o, s)
 	if err != nil && !errors.Is(err, export.ErrLostIDs) {
 		return sum, errors.Join(err, file.Discard())
 	}
 	return sum, cmp.Or(file.Commit(), err)
 }
 
-// write exports the catalog rows or the edges that o selects to out.
-func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Service) (export.Summary, error) {
+// writeExport exports the catalog rows or the edges that o selects to out.
+func writeExport(ctx context.Context, out, errOut io.Writer, o exportOptions, s *app.Service) (export.Summary, error) {
 	if o.Kind != "" {
 		n, err := export.Catalog(ctx, s.CatalogPage, o.Kind, out, export.Config{Format: o.Format, Types: s.Types, IDs: s.IDs})
 		return export.Summary{Edges: n}, err
@@ -115,8 +115,8 @@ func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Service
 	return work.Run(ctx)
 }
 
-// explain extends the error of a failed export with what was written and what the user should do next.
-func explain(ctx context.Context, o Options, sum export.Summary, err error) error {
+// explainExportError extends the error of a failed export with what was written and what the user should do next.
+func explainExportError(ctx context.Context, o exportOptions, sum export.Summary, err error) error {
 	if cli.CodeOf(err) == cli.Usage { // the export never started
 		return err
 	}

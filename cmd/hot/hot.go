@@ -21,8 +21,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// NewCmd returns the command with its subcommands.
-func NewCmd() *cobra.Command {
+// NewHotCmd returns the command with its subcommands.
+func NewHotCmd() *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "hot",
@@ -41,7 +41,7 @@ promote and fold do it by hand. A count is exact either way.`,
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return withShards(cmd.Context(), &at, func(in *app.Service) error {
-			return list(cmd.Context(), cmd.OutOrStdout(), in, output)
+			return listHot(cmd.Context(), cmd.OutOrStdout(), in, output)
 		})
 	}
 
@@ -110,7 +110,7 @@ func outcome(sharded, changed bool) string {
 	}
 }
 
-type row struct {
+type hotRow struct {
 	Counter   string    `json:"counter"`
 	ItemType  string    `json:"item_type"`
 	ItemID    string    `json:"item_id"`
@@ -121,19 +121,19 @@ type row struct {
 	BusyAt    time.Time `json:"last_busy_at"`
 }
 
-// list prints the sharded counters, the busiest first.
-func list(ctx context.Context, w io.Writer, in *app.Service, output cli.Output) error {
+// listHot prints the sharded counters, the busiest first.
+func listHot(ctx context.Context, w io.Writer, in *app.Service, output cli.Output) error {
 	all, err := in.Shards.Sharded(ctx)
 	if err != nil {
 		return err
 	}
 	slices.SortStableFunc(all, func(a, b store.Shape) int { return cmp.Compare(b.Rate, a.Rate) })
 
-	rows := make([]row, 0, len(all))
+	rows := make([]hotRow, 0, len(all))
 	table := make([][]string, 0, 1+len(all))
 	table = append(table, []string{"ITEM", "COUNTER", "COUNT", "SHARDS", "CAUSE", "WRITES/S", "LAST BUSY"})
 	for _, s := range all {
-		r := row{in.Types.Counters.Name(s.Counter), in.Types.Name(s.Item.Type), adminapi.ItemName(ctx, in.IDs, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
+		r := hotRow{in.Types.Counters.Name(s.Counter), in.Types.Name(s.Item.Type), adminapi.ItemName(ctx, in.IDs, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
 		rows = append(rows, r)
 		table = append(table, []string{
 			r.ItemType + ":" + r.ItemID, r.Counter, fmt.Sprint(r.Count), fmt.Sprint(r.Shards), r.Cause, fmt.Sprint(r.PerSecond), r.BusyAt.Format(time.RFC3339),

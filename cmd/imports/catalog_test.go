@@ -59,7 +59,7 @@ func TestImportCatalog(t *testing.T) {
 		"--map", "visibility:t=followers,f=public", "--map", "state:=live,*=deleted")
 	require.EqualValues(t, 4, r.Changed)
 	for _, changed := range []int64{2501, 0} {
-		out, _, _, err := execute(t.Context(), nil, "-c", file, "--data", data, "--kind", "follows", "--output", "json",
+		out, _, _, err := executeImport(t.Context(), nil, "-c", file, "--data", data, "--kind", "follows", "--output", "json",
 			"--from", containers.SharedPostgres(t).Database(t), "--query", "select 'fan' || n as follower_id, 'ann' as followee_id from generate_series(0, 2500) n")
 		require.NoError(t, err)
 		require.Equal(t, []int64{2501, changed}, []int64{decode(t, out).Lines, decode(t, out).Changed})
@@ -75,7 +75,7 @@ func TestImportCatalog(t *testing.T) {
 		return items
 	}
 	require.Equal(t, []string{"ab", "ab", "b"}, []string{visibleTo("fan1"), visibleTo("fan2500"), visibleTo("bob")})
-	_, _, _, err := execute(t.Context(), strings.NewReader(`{"blocker_id":"ann","blocked_id":"fan1"}
+	_, _, _, err := executeImport(t.Context(), strings.NewReader(`{"blocker_id":"ann","blocked_id":"fan1"}
 		{"item_type":"post","item_id":"b","blocked_id":"fan2500"}
 		{"blocker_id":"ann","blocked_id":"bob"}
 		{"blocker_id":"ann","blocked_id":"bob","action":"unblock"}`), "-", "--kind", "blocks", "--admin", admin, "--data", data)
@@ -97,7 +97,7 @@ func TestImportCatalogRefusals(t *testing.T) {
 		{"1,2\n", "--kind follows --counter saves", "follows have no counter"},
 		{"1,2\n", "--kind posts", "want likes, items, blocks or follows"},
 	} {
-		_, _, code, err := execute(t.Context(), nil, append(strings.Fields(c.flags), write(t, "input", c.text),
+		_, _, code, err := executeImport(t.Context(), nil, append(strings.Fields(c.flags), write(t, "input", c.text),
 			"--item-type", "post", "--data", filepath.Join(t.TempDir(), "data"), "--dry-run")...)
 		require.ErrorContains(t, err, c.want)
 		require.Equal(t, cli.Usage, code)

@@ -90,7 +90,7 @@ func TestAdviceSuitsTheInput(t *testing.T) {
 		{"a\n1\n", "--columns user_id=a,item_id=a", "given for two fields"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
-			_, _, code, err := execute(t.Context(), nil, append(strings.Fields(c.flags), write(t, "input", c.text), "--item-type", "post", "--data", t.TempDir(), "--dry-run")...)
+			_, _, code, err := executeImport(t.Context(), nil, append(strings.Fields(c.flags), write(t, "input", c.text), "--item-type", "post", "--data", t.TempDir(), "--dry-run")...)
 			require.ErrorContains(t, err, c.want)
 			require.Equal(t, cli.Usage, code)
 		})

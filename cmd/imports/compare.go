@@ -39,7 +39,7 @@ type Comparing struct {
 }
 
 // addComparingFlags adds the flags of a comparison, and returns a function that parses them.
-func addComparingFlags(cmd *cobra.Command) func(Options) (Comparing, error) {
+func addComparingFlags(cmd *cobra.Command) func(importOptions) (Comparing, error) {
 	var c Comparing
 	var asOf string
 	set := cmd.Flags()
@@ -48,7 +48,7 @@ func addComparingFlags(cmd *cobra.Command) func(Options) (Comparing, error) {
 	set.StringVar(&asOf, "as-of", "", "`TIME` at which the export of a compared file or pipe began, or how long ago, such as 10m")
 	set.Int64Var(&c.MaxUnlikes, "max-unlikes", 0, "let --repair remove up to `N` likes; default: as many as the source has rows, or 100")
 
-	return func(o Options) (_ Comparing, err error) {
+	return func(o importOptions) (_ Comparing, err error) {
 		now := time.Now()
 		c.Compare = c.Compare || c.Repair
 		if c.AsOf, err = cli.ParseTime("--as-of", asOf, now); err != nil {
@@ -72,7 +72,7 @@ func addComparingFlags(cmd *cobra.Command) func(Options) (Comparing, error) {
 }
 
 // compare compares the source with the service, repairs the service if the options say so, and prints a report.
-func compare(ctx context.Context, s streams, o Options) (err error) {
+func compare(ctx context.Context, s streams, o importOptions) (err error) {
 	began := time.Now()
 	if err := o.describe(ctx); err != nil {
 		return err
@@ -83,7 +83,7 @@ func compare(ctx context.Context, s streams, o Options) (err error) {
 	}
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
 
-	c := &comparison{Options: o, streams: s, service: service, began: began}
+	c := &comparison{importOptions: o, streams: s, service: service, began: began}
 	err = c.run(ctx)
 	if err != nil && ctx.Err() != nil {
 		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; it is safe to run the command again", c.name()))
@@ -93,7 +93,7 @@ func compare(ctx context.Context, s streams, o Options) (err error) {
 
 // comparison is one run of --compare.
 type comparison struct {
-	Options
+	importOptions
 	streams
 	service  *app.Service
 	began    time.Time
@@ -165,7 +165,7 @@ func (c *comparison) open(ctx context.Context) (*input, error) {
 	}
 	if err := c.openReader(ctx, in); err != nil {
 		_ = in.close()
-		return nil, unread(ctx, c.Options, err)
+		return nil, unread(ctx, c.importOptions, err)
 	}
 
 	c.snapshot = snapshotOf(in, start, c.AsOf)
@@ -215,15 +215,15 @@ func (c *comparison) read(ctx context.Context, total int64) (ingest.Summary, err
 	switch {
 	case errors.As(err, &bad):
 		bad.InRow = true
-		return read, unread(ctx, c.Options, bad)
+		return read, unread(ctx, c.importOptions, bad)
 	case errors.Is(err, ingest.ErrRefused):
-		return read, unread(ctx, c.Options, err)
+		return read, unread(ctx, c.importOptions, err)
 	case err != nil:
 		return read, cli.Unchanged(fmt.Errorf("%s: %w", c.name(), err))
 	case read.Lines == 0:
 		return read, cli.Usagef("%s has no good rows, so it names no item type and counter to compare; nothing was changed", c.name())
 	}
-	_, err = io.WriteString(c.err, wrapNotices(notices(c.Options, read, c.reader)))
+	_, err = io.WriteString(c.err, wrapNotices(notices(c.importOptions, read, c.reader)))
 	return read, err
 }
 

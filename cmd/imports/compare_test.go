@@ -37,8 +37,8 @@ func withService(t *testing.T, data string, do func(*app.Service)) {
 	}))
 }
 
-// stored returns the likes of a data folder as "user counter item", by counter and then by name.
-func stored(t *testing.T, data string) (all []string) {
+// storedLikes returns the likes of a data folder as "user counter item", by counter and then by name.
+func storedLikes(t *testing.T, data string) (all []string) {
 	t.Helper()
 	withService(t, data, func(s *app.Service) {
 		page, err := s.WalkEdges(t.Context(), likes.Edge{}, store.MaxWalk)
@@ -77,7 +77,7 @@ func compared(t *testing.T, data, text string, want int, flags ...string) (r com
 	t.Helper()
 	path := write(t, "input", text)
 	require.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-10*time.Minute)))
-	out, _, code, err := execute(t.Context(), nil, slices.Concat(flags, []string{path, "--data", data, "--output", "json"})...)
+	out, _, code, err := executeImport(t.Context(), nil, slices.Concat(flags, []string{path, "--data", data, "--output", "json"})...)
 	require.Equal(t, want, code, "%v", err)
 	if out != "" {
 		require.NoError(t, json.Unmarshal([]byte(out), &r))
@@ -105,14 +105,14 @@ func TestARepairUndoesNoLaterClick(t *testing.T) {
 	clickAt(t, data, time.Minute, likes.Set, "cameLater")
 	clickAt(t, data, time.Minute, likes.Clear, "leftLater")
 	const table = "user_id,item_id,liked_at\nboth,x,2025-01-01\nleftLater,x,2025-01-01\nlostLike,x,2025-01-01\nunknown,new,2025-01-02\n"
-	before := stored(t, data)
+	before := storedLikes(t, data)
 
 	for flags, code := range map[string]int{"--compare": cli.Failure, "--compare --repair --as-of 10m --dry-run": cli.OK} {
 		r, _ := compared(t, data, table, code, plainFlags(t, strings.Fields(flags)...)...)
 		require.Equal(t, []string{"lostLike", "unknown"}, users(r.OnlySource))
 		require.Equal(t, []string{"imported", "lostUnlike"}, users(r.OnlyLikectl))
 		require.Equal(t, []int64{1, 2}, []int64{r.Equal, r.Newer})
-		require.Equal(t, before, stored(t, data))
+		require.Equal(t, before, storedLikes(t, data))
 	}
 	withService(t, data, func(s *app.Service) {
 		keys, err := s.IDs.Keys(t.Context(), []ids.Name{{Kind: ids.Users, Text: "unknown"}}, ids.Fresh)
@@ -123,17 +123,17 @@ func TestARepairUndoesNoLaterClick(t *testing.T) {
 	// The file's own time is only an estimate, so no click is undone by it.
 	_, message := compared(t, data, table, cli.Failure, plainFlags(t, "--repair")...)
 	require.Regexp(t, "leaves out 2 differences.*--as-of", message)
-	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostUnlike likes x", "unknown likes new", "saver saves x"}, stored(t, data))
+	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostUnlike likes x", "unknown likes new", "saver saves x"}, storedLikes(t, data))
 
 	compared(t, data, table, cli.OK, plainFlags(t, "--repair", "--as-of", "10m")...)
-	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostLike likes x", "unknown likes new", "saver saves x"}, stored(t, data))
+	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostLike likes x", "unknown likes new", "saver saves x"}, storedLikes(t, data))
 	r, _ := compared(t, data, table, cli.OK, plainFlags(t, "--compare")...)
 	require.True(t, r.Agree)
 
 	// Clicks from after the export still win if they arrive after the repair, as from a spool.
 	clickAt(t, data, 9*time.Minute, likes.Set, "lostUnlike")
 	clickAt(t, data, 9*time.Minute, likes.Clear, "lostLike")
-	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostUnlike likes x", "unknown likes new", "saver saves x"}, stored(t, data))
+	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostUnlike likes x", "unknown likes new", "saver saves x"}, storedLikes(t, data))
 }
 
 // Each of these clicks follows one whose second write has failed, and so changes nothing in the store.
@@ -200,7 +200,7 @@ func TestARepairMendsAWrongMapping(t *testing.T) {
 	require.Regexp(t, "for 2 likes, an earlier import.*--repair", notes)
 
 	compared(t, data, table, cli.OK, append(right, "--repair")...)
-	require.Equal(t, []string{"eva likes x", "ian likes x"}, stored(t, data))
+	require.Equal(t, []string{"eva likes x", "ian likes x"}, storedLikes(t, data))
 	withService(t, data, func(s *app.Service) {
 		page, err := s.WalkEdges(t.Context(), likes.Edge{}, store.MaxWalk)
 		require.NoError(t, err)
@@ -217,11 +217,11 @@ func TestARepairFollowsVotesThatChangedInPlace(t *testing.T) {
 	require.EqualValues(t, 1, r.Contested)
 
 	compared(t, data, fmt.Sprintf(rows, -1, 1), cli.OK, voteFlags(t, "--repair")...)
-	require.Equal(t, []string{"ian upvote x", "eva downvote x"}, stored(t, data))
+	require.Equal(t, []string{"ian upvote x", "eva downvote x"}, storedLikes(t, data))
 	compared(t, data, "user_id,item_id,vote,liked_at\nian,x,1,2025-01-02\n", cli.OK, voteFlags(t, "--repair")...)
-	require.Equal(t, []string{"ian upvote x"}, stored(t, data), "the table has lost its only downvote")
+	require.Equal(t, []string{"ian upvote x"}, storedLikes(t, data), "the table has lost its only downvote")
 	compared(t, data, fmt.Sprintf(rows, 1, 1), cli.OK, voteFlags(t, "--repair")...)
-	require.Equal(t, []string{"eva upvote x", "ian upvote x"}, stored(t, data))
+	require.Equal(t, []string{"eva upvote x", "ian upvote x"}, storedLikes(t, data))
 	compared(t, data, fmt.Sprintf(rows, -1, -1)+"eva,x,1,2025-01-01\nian,x,1,2025-01-03\n", cli.OK, voteFlags(t, "--compare")...)
 }
 
@@ -298,10 +298,10 @@ func TestARepairRefusesASourceThatSeemsIncomplete(t *testing.T) {
 	} {
 		_, message := compared(t, data, c.text, cli.Usage, plainFlags(t, append(strings.Fields(c.flags), "--repair")...)...)
 		require.Contains(t, message, want)
-		require.Len(t, stored(t, data), 300)
+		require.Len(t, storedLikes(t, data), 300)
 	}
 	compared(t, data, numbered(0, 10), cli.OK, plainFlags(t, "--repair", "--max-unlikes", "290")...)
-	require.Len(t, stored(t, data), 10)
+	require.Len(t, storedLikes(t, data), 10)
 }
 
 // The source has more rows than are sorted in memory, and the differences fill several batches.

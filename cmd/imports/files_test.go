@@ -17,7 +17,7 @@ import (
 // imported imports a file into a data folder, and returns the report and the notices.
 func imported(t *testing.T, data, text string, flags ...string) (report, string) {
 	t.Helper()
-	out, errOut, _, err := execute(t.Context(), nil, append(flags, write(t, "input", text), "--data", data, "--create", "--output", "json")...)
+	out, errOut, _, err := executeImport(t.Context(), nil, append(flags, write(t, "input", text), "--data", data, "--create", "--output", "json")...)
 	require.NoError(t, err)
 	require.NotRegexp(t, `.{101}`, errOut)
 	return decode(t, out), regexp.MustCompile(`\n +`).ReplaceAllString(errOut, " ")
@@ -85,12 +85,12 @@ func TestAnAmbiguousFileChangesNothing(t *testing.T) {
 		"line 3: liked_at \"03/04/2023\" can be read day first or month first": "user_id,item_type,item_id,liked_at\n1,post,1,2023-01-01\n2,post,1,03/04/2023\n",
 		"line 3: an earlier row gives this item 4 views":                       "item_type,item_id,counter,count\npost,1,views,4\npost,1,views,5\n",
 	} {
-		_, _, code, err := execute(t.Context(), nil, write(t, "x.csv", text), "--data", data, "--create", "--on-error", "skip")
+		_, _, code, err := executeImport(t.Context(), nil, write(t, "x.csv", text), "--data", data, "--create", "--on-error", "skip")
 		require.Equal(t, cli.Usage, code)
 		require.ErrorContains(t, err, want)
 		require.NoFileExists(t, filepath.Join(data, "likes.db"))
 
-		_, _, code, err = execute(t.Context(), strings.NewReader(text), "-", "--data", t.TempDir(), "--create", "--on-error", "skip")
+		_, _, code, err = executeImport(t.Context(), strings.NewReader(text), "-", "--data", t.TempDir(), "--create", "--on-error", "skip")
 		require.Equal(t, cli.Usage, code)
 		require.ErrorContains(t, err, "nothing was imported")
 	}
@@ -101,7 +101,7 @@ func TestAnAmbiguousFileChangesNothing(t *testing.T) {
 
 func TestSkippingEveryRowIsAnError(t *testing.T) {
 	path := write(t, "x.csv", "user_id,item_type,item_id\nann,post,1\nbob,post,1\n")
-	_, _, code, err := execute(t.Context(), nil, path, "--data", t.TempDir(), "--create", "--on-error", "skip")
+	_, _, code, err := executeImport(t.Context(), nil, path, "--data", t.TempDir(), "--create", "--on-error", "skip")
 	require.Equal(t, cli.Usage, code)
 	require.ErrorContains(t, err, "every row is bad")
 }

@@ -32,7 +32,7 @@ func TestImportFromPostgres(t *testing.T) {
 		alter database ` + conn.Config().Database + ` set datestyle = 'SQL, DMY'`)
 	data := t.TempDir()
 	from := func(dsn, query string) (out, errOut string, code int, err error) {
-		return execute(t.Context(), nil, "--from", dsn, "--query", query, "--data", data, "--create", "--output", "json",
+		return executeImport(t.Context(), nil, "--from", dsn, "--query", query, "--data", data, "--create", "--output", "json",
 			"--columns", "user_id=member,item_id=post_id,liked_at=made,action=active", "--item-type", "post", "--timezone", "+01:00")
 	}
 
@@ -84,7 +84,7 @@ func TestAMistypedDatabaseURLDoesNotShowItsPassword(t *testing.T) {
 		{"--from", "postgres://app:hunter2@127.0.0.1:port/shop", "--query", "select 1"},
 		{"--from", "postgres://127.0.0.1:1/hunter2@127.0.0.1/shop", "--query", "select 1"},
 	} {
-		out, errOut, code, err := execute(t.Context(), nil, args...)
+		out, errOut, code, err := executeImport(t.Context(), nil, args...)
 		require.Equal(t, cli.Usage, code, "%v", err)
 		require.NotContains(t, out+errOut+err.Error(), "hunter2")
 	}

@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// importOptions are the parsed flags and arguments.
+type importOptions struct {
 	// Path is the input file, or "-" for standard input.
 	Path   string
 	Format ingest.Format
@@ -48,11 +48,11 @@ type streams struct {
 	out, err io.Writer
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command { return newCmd(run) }
+// NewImportCmd returns the command.
+func NewImportCmd() *cobra.Command { return newImportCmd(runImport) }
 
-func newCmd(run func(context.Context, streams, Options) error) *cobra.Command {
-	var o Options
+func newImportCmd(run func(context.Context, streams, importOptions) error) *cobra.Command {
+	var o importOptions
 	var format, onError string
 	cmd := &cobra.Command{
 		Use:   "import FILE|-",
@@ -148,7 +148,7 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
 		if o.Create && cmd.Flags().Changed("admin") {
 			return cli.Usagef("--admin and --create exclude each other: the server has its store")
 		}
-		if o.Widen && o.Reading.Table != bulk.Items {
+		if o.Widen && o.Reading.Table != bulk.ItemsTable {
 			return cli.Usagef("--widen is for --kind items")
 		}
 		if o.Comparing, err = comparing(o); err != nil {
@@ -160,7 +160,7 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
 }
 
 // setSource takes the file from the arguments, unless the input is a query.
-func (o *Options) setSource(args []string) error {
+func (o *importOptions) setSource(args []string) error {
 	switch {
 	case (o.From == "") != (o.Query == ""):
 		return cli.Usagef("--from and --query go together, as in --from postgres://user@host/db --query 'select … from likes'")
@@ -178,7 +178,7 @@ func (o *Options) setSource(args []string) error {
 }
 
 // name returns the name of the input for use in messages.
-func (o Options) name() string {
+func (o importOptions) name() string {
 	if o.From != "" {
 		return o.database
 	}

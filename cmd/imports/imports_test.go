@@ -27,9 +27,9 @@ import (
 	"likectl/pkg/memory"
 )
 
-// execute runs the command and returns what it printed and its exit code.
-func execute(ctx context.Context, stdin io.Reader, args ...string) (out, errOut string, code int, err error) {
-	cmd := NewCmd()
+// executeImport runs the command and returns what it printed and its exit code.
+func executeImport(ctx context.Context, stdin io.Reader, args ...string) (out, errOut string, code int, err error) {
+	cmd := NewImportCmd()
 	var stdout, stderr bytes.Buffer
 	cmd.SetArgs(args)
 	cmd.SetIn(stdin)
@@ -95,10 +95,10 @@ func total(t *testing.T, s likes.Service) (n int64) {
 
 func TestImportTwiceIntoADataFolder(t *testing.T) {
 	data, path := t.TempDir(), write(t, "likes.csv", file())
-	_, _, code, err := execute(t.Context(), nil, path, "--data", data)
+	_, _, code, err := executeImport(t.Context(), nil, path, "--data", data)
 	require.ErrorContains(t, err, "there are no likes in the data folder "+data)
 	require.Equal(t, cli.Failure, code)
-	out, errOut, code, err := execute(t.Context(), nil, path, "--data", data, "--create", "--output", "json")
+	out, errOut, code, err := executeImport(t.Context(), nil, path, "--data", data, "--create", "--output", "json")
 	require.NoError(t, err)
 	require.Zero(t, code)
 	r := decode(t, out)
@@ -109,7 +109,7 @@ func TestImportTwiceIntoADataFolder(t *testing.T) {
 	require.EqualValues(t, 1000, r.Changed+r.Unchanged+r.Superseded)
 	require.GreaterOrEqual(t, r.Changed, int64(800), "an unlike may be in one transaction with its like")
 	require.EqualValues(t, 1001, r.Through)
-	out, _, _, err = execute(t.Context(), nil, path, "--data", data, "--output", "json")
+	out, _, _, err = executeImport(t.Context(), nil, path, "--data", data, "--output", "json")
 	require.NoError(t, err)
 	r = decode(t, out)
 	require.EqualValues(t, 1000, r.Superseded)
@@ -131,31 +131,31 @@ func TestImportThroughARunningServer(t *testing.T) {
 	}))
 	path := write(t, "likes.csv", file())
 
-	_, _, code, err := execute(t.Context(), nil, path, "--data", data)
+	_, _, code, err := executeImport(t.Context(), nil, path, "--data", data)
 	require.ErrorContains(t, err, "--admin", "the folder is locked, and the message says what to do")
 	require.Equal(t, cli.Failure, code)
 
-	out, _, _, err := execute(t.Context(), nil, path, "--data", data, "--admin", server.URL)
+	out, _, _, err := executeImport(t.Context(), nil, path, "--data", data, "--admin", server.URL)
 	require.NoError(t, err)
 	require.Contains(t, out, "the server at "+server.URL)
 	require.EqualValues(t, 800, total(t, tr.Service))
 
-	_, _, code, err = execute(t.Context(), nil, path, "--data", t.TempDir(), "--admin", server.URL)
+	_, _, code, err = executeImport(t.Context(), nil, path, "--data", t.TempDir(), "--admin", server.URL)
 	require.ErrorContains(t, err, "no secret in ")
 	require.Equal(t, cli.Failure, code)
 
 	other := t.TempDir()
 	_, err = datadir.Secret(other)
 	require.NoError(t, err)
-	_, _, code, err = execute(t.Context(), nil, path, "--data", other, "--admin", server.URL)
+	_, _, code, err = executeImport(t.Context(), nil, path, "--data", other, "--admin", server.URL)
 	require.ErrorContains(t, err, "name the server's with --data")
 	require.Equal(t, cli.Failure, code)
 
-	_, _, code, err = execute(t.Context(), nil, path, "--data", data, "--admin", "localhost")
+	_, _, code, err = executeImport(t.Context(), nil, path, "--data", data, "--admin", "localhost")
 	require.Equal(t, cli.Usage, code, "%v", err)
 
 	server.Close()
-	_, _, code, err = execute(t.Context(), nil, path, "--data", data, "--admin", server.URL)
+	_, _, code, err = executeImport(t.Context(), nil, path, "--data", data, "--admin", server.URL)
 	require.ErrorContains(t, err, "nothing was imported")
 	require.Equal(t, cli.Failure, code)
 	require.NoError(t, tr.Close(t.Context()))
@@ -167,7 +167,7 @@ func TestStandardInputMayBeGzipped(t *testing.T) {
 	_, err := io.WriteString(z, `{"user_id":"1","item_type":"post","item_id":"1"}`)
 	require.NoError(t, err)
 	require.NoError(t, z.Close())
-	out, _, _, err := execute(t.Context(), &zipped, "-", "--data", t.TempDir(), "--create", "--format", "jsonl")
+	out, _, _, err := executeImport(t.Context(), &zipped, "-", "--data", t.TempDir(), "--create", "--format", "jsonl")
 	require.NoError(t, err)
 	require.Regexp(t, `changed +1`, out)
 	require.Contains(t, out, "standard input")
@@ -179,19 +179,19 @@ func TestBadLines(t *testing.T) {
 	path := write(t, "likes.csv", text)
 
 	for _, flag := range []string{"--dry-run", "--create"} {
-		_, _, code, err := execute(t.Context(), nil, path, "--data", data, flag)
+		_, _, code, err := executeImport(t.Context(), nil, path, "--data", data, flag)
 		require.Equal(t, cli.Usage, code)
 		require.ErrorContains(t, err, `likes.csv: line 3: user_id "01" is not an id`)
 		require.ErrorContains(t, err, "nothing was imported; correct the line")
 		require.NoFileExists(t, filepath.Join(data, "likes.db"))
 	}
 
-	out, _, code, err := execute(t.Context(), strings.NewReader(text), "-", "--data", data, "--create", "--output", "json")
+	out, _, code, err := executeImport(t.Context(), strings.NewReader(text), "-", "--data", data, "--create", "--output", "json")
 	require.Equal(t, cli.Usage, code)
 	require.ErrorContains(t, err, "1 row before it had been imported, nothing from it on")
 	require.EqualValues(t, 1, decode(t, out).Changed)
 
-	out, _, code, err = execute(t.Context(), nil, path, "--data", data, "--on-error", "skip")
+	out, _, code, err = executeImport(t.Context(), nil, path, "--data", data, "--on-error", "skip")
 	require.NoError(t, err)
 	require.Zero(t, code)
 	require.Regexp(t, `skipped +1`, out)
@@ -202,7 +202,7 @@ func TestBadLines(t *testing.T) {
 	require.NoError(t, tr.Close(t.Context()))
 }
 
-func TestUsageErrors(t *testing.T) {
+func TestImportUsageErrors(t *testing.T) {
 	good := write(t, "likes.csv", file())
 	for _, c := range []struct {
 		want string
@@ -221,7 +221,7 @@ func TestUsageErrors(t *testing.T) {
 		{"the input is empty", []string{write(t, "x.csv", ""), "--data", t.TempDir(), "--create"}},
 	} {
 		t.Run(c.want, func(t *testing.T) {
-			_, _, code, err := execute(t.Context(), nil, c.args...)
+			_, _, code, err := executeImport(t.Context(), nil, c.args...)
 			require.ErrorContains(t, err, c.want)
 			if !strings.HasPrefix(c.want, "accepts") && !strings.HasPrefix(c.want, "want") { // the root command's part
 				require.Equal(t, cli.Usage, code)
@@ -242,7 +242,7 @@ func TestWhatFailsBeforeAnythingWasApplied(t *testing.T) {
 		{likes.ErrInvalid, "likes of product:4250 by user 7: boom; nothing was imported"},
 		{likes.ErrFenced, "nothing was imported"},
 	} {
-		o := Options{Path: "x.csv", Batch: 1, Target: app.Target{Config: config.Default()}}
+		o := importOptions{Path: "x.csv", Batch: 1, Target: app.Target{Config: config.Default()}}
 		o.Reading.Types = types
 		in := &input{Reader: strings.NewReader("user_id,item_type,item_id\n7,product,4250\n"), close: func() error { return nil }}
 		var out bytes.Buffer
@@ -264,7 +264,7 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 	seen := make(chan struct{}, 1)
 	go func() {
 		defer close(done)
-		o := Options{Path: "-", Batch: 1, Target: app.Target{Config: config.Default()}}
+		o := importOptions{Path: "-", Batch: 1, Target: app.Target{Config: config.Default()}}
 		o.Reading.Types = likes.DefaultItemTypes()
 		in, err := openInput(ctx, stdin, "-")
 		if err != nil {
@@ -291,8 +291,8 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 	require.NoError(t, source.Close()) // ends the goroutine that reads
 }
 
-func TestExamplesParse(t *testing.T) {
-	cmd := newCmd(func(context.Context, streams, Options) error { return nil })
+func TestImportExamplesParse(t *testing.T) {
+	cmd := newImportCmd(func(context.Context, streams, importOptions) error { return nil })
 	for line := range strings.Lines(cmd.Example) {
 		_, command, _ := strings.Cut(line, "likectl import ")
 		args := strings.Fields(command)
@@ -301,7 +301,7 @@ func TestExamplesParse(t *testing.T) {
 				args[i] = "../../" + a
 			}
 		}
-		cmd := newCmd(func(context.Context, streams, Options) error { return nil })
+		cmd := newImportCmd(func(context.Context, streams, importOptions) error { return nil })
 		cmd.SetArgs(args)
 		t.Setenv("LIKECTL_POSTGRES_DSN", "")
 		require.NoError(t, cmd.Execute(), line)

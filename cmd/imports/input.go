@@ -31,7 +31,7 @@ type input struct {
 }
 
 // openSource opens the file or the query that the options name.
-func (o *Options) openSource(ctx context.Context, stdin io.Reader) (*input, error) {
+func (o *importOptions) openSource(ctx context.Context, stdin io.Reader) (*input, error) {
 	if o.From == "" {
 		return openInput(ctx, stdin, o.Path)
 	}

@@ -19,7 +19,7 @@ func TestInterruptedWhileANamedPipeHasNoWriter(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() {
-		_, _, _, err := execute(ctx, nil, path, "--data", t.TempDir(), "--dry-run")
+		_, _, _, err := executeImport(ctx, nil, path, "--data", t.TempDir(), "--dry-run")
 		ended <- err
 	}()
 	cancel()
@@ -40,7 +40,7 @@ func TestNamedPipeIsRead(t *testing.T) {
 	require.NoError(t, syscall.Mkfifo(path, 0o600))
 	written := make(chan error, 1)
 	go func() { written <- os.WriteFile(path, []byte(file()), 0o600) }()
-	out, _, code, err := execute(t.Context(), nil, path, "--data", t.TempDir(), "--dry-run", "--output", "json")
+	out, _, code, err := executeImport(t.Context(), nil, path, "--data", t.TempDir(), "--dry-run", "--output", "json")
 	require.NoError(t, err)
 	require.Equal(t, cli.OK, code)
 	require.NoError(t, <-written)

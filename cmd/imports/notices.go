@@ -10,12 +10,12 @@ import (
 	"likectl/pkg/usage"
 )
 
-func ignoredAdvice(table bulk.Table) string {
+func ignoredAdvice(table bulk.CatalogTable) string {
 	switch table {
 	case "":
 		return "if one of them holds the time or tells likes from unlikes, add --columns liked_at=COLUMN or action=COLUMN, " +
 			"where true and 1 mean like unless --map says otherwise"
-	case bulk.Items:
+	case bulk.ItemsTable:
 		return "a new item is public, live and without an owner unless --columns names its visibility, state and owner_id"
 	default:
 		return "if one of them marks removed rows, add --columns action=COLUMN and translate its values with --map"
@@ -24,7 +24,7 @@ func ignoredAdvice(table bulk.Table) string {
 
 // notices returns the notes and warnings to print after an import. They tell the user what was skipped, and what was
 // assumed about the input, such as its time zone.
-func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
+func notices(o importOptions, sum ingest.Summary, reader *ingest.Reader) string {
 	found := reader.Findings()
 	var b strings.Builder
 
@@ -63,7 +63,7 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 		fmt.Fprintf(&b, "note: the input would make %s more visible or change the owner, and that was left out; if the input is newer than the store, import it again with --widen\n",
 			cli.Count(sum.NotWidened, "stored item"))
 	}
-	if sum.Erased > 0 && o.Reading.Table == bulk.Items {
+	if sum.Erased > 0 && o.Reading.Table == bulk.ItemsTable {
 		fmt.Fprintf(&b, "note: the owner of %s is erased or merged; a stored item stays with the user who got it in a merge, "+
 			"and any other is stored without an owner, so that no owner's blocks apply to it\n", cli.Count(sum.Erased, "item"))
 	} else if sum.Erased > 0 {
@@ -103,7 +103,7 @@ func wrapNotices(lines string) string {
 }
 
 // catalogNotices names the rows that delete an item, or that may leave something visible.
-func catalogNotices(o Options, sum ingest.Summary, found ingest.Findings) string {
+func catalogNotices(o importOptions, sum ingest.Summary, found ingest.Findings) string {
 	var b strings.Builder
 	if found.Deleted > 0 {
 		fmt.Fprintf(&b, "note: the input marks %d of %s as deleted\n", found.Deleted, cli.Count(sum.Lines, "item"))
@@ -127,7 +127,7 @@ func catalogNotices(o Options, sum ingest.Summary, found ingest.Findings) string
 }
 
 // leftOut says what a row that is not imported exposes.
-var leftOut = map[bulk.Table]string{
-	bulk.Items:  "an item without a row is public unless items.registered is set",
-	bulk.Blocks: "a block that is not imported hides nothing",
+var leftOut = map[bulk.CatalogTable]string{
+	bulk.ItemsTable:  "an item without a row is public unless items.registered is set",
+	bulk.BlocksTable: "a block that is not imported hides nothing",
 }

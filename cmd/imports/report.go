@@ -47,11 +47,11 @@ type report struct {
 	Future            int64     `json:"future"`
 	Latest            time.Time `json:"latest_liked_at,omitzero"`
 
-	Kind       bulk.Table `json:"kind,omitzero"`
-	Filtered   int64      `json:"filtered,omitzero"`
-	Erased     int64      `json:"of_erased_users,omitzero"`
-	Merged     int64      `json:"of_merged_items,omitzero"`
-	NotWidened int64      `json:"not_widened,omitzero"`
+	Kind       bulk.CatalogTable `json:"kind,omitzero"`
+	Filtered   int64             `json:"filtered,omitzero"`
+	Erased     int64             `json:"of_erased_users,omitzero"`
+	Merged     int64             `json:"of_merged_items,omitzero"`
+	NotWidened int64             `json:"not_widened,omitzero"`
 
 	preview ingest.Preview
 }
@@ -63,7 +63,7 @@ type badLine struct {
 	place string
 }
 
-func newReport(o Options, target string, sum ingest.Summary, found ingest.Findings, took time.Duration) report {
+func newReport(o importOptions, target string, sum ingest.Summary, found ingest.Findings, took time.Duration) report {
 	lines := sum.Applied()
 	if o.DryRun {
 		lines = sum.Lines

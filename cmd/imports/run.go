@@ -41,8 +41,8 @@ func tuneForImport(c *config.Config) (lanes int) {
 	return max(8, 2*c.Replay.MaxBatch/likes.MaxApply)
 }
 
-// run performs the import and prints a report, even if the import fails partway.
-func run(ctx context.Context, s streams, o Options) (err error) {
+// runImport performs the import and prints a report, even if the import fails partway.
+func runImport(ctx context.Context, s streams, o importOptions) (err error) {
 	if o.Compare {
 		return compare(ctx, s, o)
 	}
@@ -65,7 +65,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 }
 
 // describe completes o.Reading with the service's item types, counters and kinds of ids.
-func (o *Options) describe(ctx context.Context) error {
+func (o *importOptions) describe(ctx context.Context) error {
 	service, err := o.Describe(ctx)
 	if err != nil {
 		return fmt.Errorf("nothing was imported: %w", err)
@@ -85,7 +85,7 @@ func (o *Options) describe(ctx context.Context) error {
 }
 
 // unread returns the command's error if the input has failed before the first write.
-func unread(ctx context.Context, o Options, err error) error {
+func unread(ctx context.Context, o importOptions, err error) error {
 	var bad *ingest.LineError
 	switch {
 	case ctx.Err() != nil:
@@ -100,7 +100,7 @@ func unread(ctx context.Context, o Options, err error) error {
 }
 
 // importInto imports the input into t, and prints the report. A dry run only reads the input.
-func importInto(ctx context.Context, s streams, o Options, in *input, t *target) (err error) {
+func importInto(ctx context.Context, s streams, o importOptions, in *input, t *target) (err error) {
 	reading, err := in.survey(ctx, s.err, o.Reading, o.Skip)
 	if err != nil {
 		return unread(ctx, o, err)
@@ -164,12 +164,12 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 		_, noticesErr := io.WriteString(s.err, wrapNotices(notices(o, sum, reader)+contestedNotice(r.Contested)))
 		err = cmp.Or(err, r.print(s.out, o.Output), noticesErr)
 	}
-	return explain(o, sum, reader.Place(sum.Through), err)
+	return explainImportError(o, sum, reader.Place(sum.Through), err)
 }
 
-// explain returns the command's error, or nil if the import succeeded. The message says how much was imported and
+// explainImportError returns the command's error, or nil if the import succeeded. The message says how much was imported and
 // what the user should do next.
-func explain(o Options, sum ingest.Summary, through string, err error) error {
+func explainImportError(o importOptions, sum ingest.Summary, through string, err error) error {
 	var bad *ingest.LineError
 	switch {
 	case err == nil && sum.Lines == 0 && sum.Skipped > 0:
@@ -189,7 +189,7 @@ func explain(o Options, sum ingest.Summary, through string, err error) error {
 	}
 }
 
-func afterRefusal(o Options, sum ingest.Summary) string {
+func afterRefusal(o importOptions, sum ingest.Summary) string {
 	if sum.Applied() == 0 {
 		return "nothing was imported"
 	}
@@ -200,7 +200,7 @@ func afterRefusal(o Options, sum ingest.Summary) string {
 	return fmt.Sprintf("%s had been imported before this showed, and may be wrong; settle it, and %s", cli.Count(sum.Applied(), "row"), mend)
 }
 
-func afterBadLine(o Options, sum ingest.Summary) string {
+func afterBadLine(o importOptions, sum ingest.Summary) string {
 	fix := "correct the line, or leave out such lines with --on-error skip"
 	if risk := leftOut[o.Reading.Table]; risk != "" {
 		fix += " (" + risk + ")"
@@ -215,7 +215,7 @@ func afterBadLine(o Options, sum ingest.Summary) string {
 		"that is safe, what has been imported does not change", cli.Count(sum.Applied(), "row"), fix)
 }
 
-func applied(o Options, sum ingest.Summary, through string) string {
+func applied(o importOptions, sum ingest.Summary, through string) string {
 	if o.DryRun {
 		return fmt.Sprintf("it was read up to %s and nothing was applied", through)
 	}

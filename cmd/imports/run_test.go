@@ -21,7 +21,7 @@ func TestAFileIsSortedAndAPipeIsNot(t *testing.T) {
 		in, err := openInput(t.Context(), strings.NewReader(text), path)
 		require.NoError(t, err)
 		var got []likes.UserID
-		o := Options{Path: path, Batch: 3, Reading: ingest.ReaderConfig{Types: likes.DefaultItemTypes()}}
+		o := importOptions{Path: path, Batch: 3, Reading: ingest.ReaderConfig{Types: likes.DefaultItemTypes()}}
 		require.NoError(t, importInto(t.Context(), streams{out: io.Discard, err: io.Discard}, o, in, &target{
 			open: applying(func(_ context.Context, ms []likes.Mutation) []likes.Result {
 				for _, m := range ms {

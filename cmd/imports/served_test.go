@@ -52,7 +52,7 @@ func react(user, counter string) string {
 // refusal returns the message of an import that must exit with code 2.
 func refusal(t *testing.T, data, settings, text string) string {
 	t.Helper()
-	_, _, code, err := execute(t.Context(), nil, write(t, "input", text), "--item-type", "post", "--create", "--data", data, "-c", write(t, "likectl.yaml", settings))
+	_, _, code, err := executeImport(t.Context(), nil, write(t, "input", text), "--item-type", "post", "--create", "--data", data, "-c", write(t, "likectl.yaml", settings))
 	require.Equal(t, cli.Usage, code, err)
 	return err.Error()
 }

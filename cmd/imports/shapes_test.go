@@ -121,12 +121,12 @@ func TestADoubtStopsTheImportBeforeItsFirstWrite(t *testing.T) {
 		t.Run(c.want, func(t *testing.T) {
 			data := t.TempDir()
 			args := append(strings.Fields(c.flags), "-c", write(t, "likectl.yaml", votes), "--item-type", "post", "--data", data, "--create")
-			_, _, code, err := execute(t.Context(), nil, append(args, write(t, "input", c.text))...)
+			_, _, code, err := executeImport(t.Context(), nil, append(args, write(t, "input", c.text))...)
 			require.Equal(t, cli.Usage, code, err)
 			require.ErrorContains(t, err, c.want)
 			require.NoFileExists(t, filepath.Join(data, "likes.db"))
 
-			_, _, code, err = execute(t.Context(), strings.NewReader(c.text), append(args, "-")...)
+			_, _, code, err = executeImport(t.Context(), strings.NewReader(c.text), append(args, "-")...)
 			require.Equal(t, cli.Usage, code, err)
 			require.ErrorContains(t, err, c.want)
 			require.ErrorContains(t, err, "nothing was imported")
@@ -160,12 +160,12 @@ func TestTheAdviceWorksAndErrsOnTheSafeSide(t *testing.T) {
 				args = append(args, "--set", "item_id=x", "--item-type", "post")
 			}
 
-			out, _, _, err := execute(t.Context(), nil, args...)
+			out, _, _, err := executeImport(t.Context(), nil, args...)
 			for tries := 0; err != nil; tries++ {
 				flags := suggested.FindStringSubmatch(err.Error())
 				require.True(t, flags != nil && tries < 2, err)
 				args = append(args, slices.DeleteFunc(flags[1:], func(word string) bool { return word == "" })...)
-				out, _, _, err = execute(t.Context(), nil, args...)
+				out, _, _, err = executeImport(t.Context(), nil, args...)
 			}
 			require.Equal(t, c.want, fieldsOf(decode(t, out), c.fields))
 		})
@@ -185,7 +185,7 @@ func fieldsOf(r report, fields string) string {
 
 func TestTheLastRowOfAQueryStopsTheFirstWrite(t *testing.T) {
 	data := t.TempDir()
-	_, _, code, err := execute(t.Context(), nil, "--data", data, "--create", "--item-type", "post", "--from", containers.SharedPostgres(t).Database(t),
+	_, _, code, err := executeImport(t.Context(), nil, "--data", data, "--create", "--item-type", "post", "--from", containers.SharedPostgres(t).Database(t),
 		"--query", "select n as user_id, 1 as item_id, n = 20000 as deleted from generate_series(1, 20000) n")
 	require.Equal(t, cli.Usage, code)
 	require.ErrorContains(t, err, "record 20000")
@@ -193,13 +193,13 @@ func TestTheLastRowOfAQueryStopsTheFirstWrite(t *testing.T) {
 }
 
 func TestAMissingTypeSuggestsItsColumn(t *testing.T) {
-	_, _, _, err := execute(t.Context(), strings.NewReader("user_id,target_type,item_id\n1,Post,1\n"), "-", "--dry-run", "--data", t.TempDir())
+	_, _, _, err := executeImport(t.Context(), strings.NewReader("user_id,target_type,item_id\n1,Post,1\n"), "-", "--dry-run", "--data", t.TempDir())
 	require.ErrorContains(t, err, "--columns item_type=target_type")
 }
 
 func TestADryRunShowsWhatItUnderstood(t *testing.T) {
 	const text = "user_id,item_id,vote,action\neva,x,1,\nian,x,-1,t\njo,x,-1,f\n"
-	out, notes, _, err := execute(t.Context(), strings.NewReader(text),
+	out, notes, _, err := executeImport(t.Context(), strings.NewReader(text),
 		append(strings.Fields(asVotes), "-", "-c", write(t, "likectl.yaml", votes), "--item-type", "post", "--dry-run", "--data", t.TempDir())...)
 	require.NoError(t, err)
 	require.Regexp(t, `likes +2 +downvote 1, upvote 1\nunlikes +1\n`, out)
@@ -213,7 +213,7 @@ func TestTheLaterOfTwoVotesWithOneTimeWins(t *testing.T) {
 		text := strings.ReplaceAll("user_id,item_id,vote,liked_at\neva,x,1,T\neva,x,-1,T\nian,x,-1,T\nian,x,1,T\njo,x,1,T\njo,x,-1,T\njo,x,1,T\n", "T", at)
 		for range 2 {
 			r, _ := imported(t, data, text, voteFlags(t)...)
-			require.Equal(t, []string{"ian upvote x", "jo upvote x", "eva downvote x"}, stored(t, data), at)
+			require.Equal(t, []string{"ian upvote x", "jo upvote x", "eva downvote x"}, storedLikes(t, data), at)
 			require.Zero(t, r.Contested, "the file itself undoes these rows")
 		}
 	}
@@ -228,7 +228,7 @@ func TestAnImportNeverWidensAnItem(t *testing.T) {
 	file, data := write(t, "likectl.yaml", textIDs), t.TempDir()
 	admin, call := serve(t, file, data)
 	importItems := func(flags ...string) (report, string) {
-		out, notes, _, err := execute(t.Context(), strings.NewReader(open),
+		out, notes, _, err := executeImport(t.Context(), strings.NewReader(open),
 			append(flags, "-", "--kind", "items", "--item-type", "post", "--admin", admin, "--data", data, "--output", "json")...)
 		require.NoError(t, err)
 		return decode(t, out), notes

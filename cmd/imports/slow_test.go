@@ -18,7 +18,7 @@ import (
 func TestImportIntoASlowPostgres(t *testing.T) {
 	dsn := containers.SharedPostgres(t).Database(t)
 	store := []string{"--dsn", dsn, "--data", t.TempDir()}
-	up := schema.NewCmd()
+	up := schema.NewSchemaCmd()
 	up.SetArgs(append([]string{"up"}, store...))
 	up.SetOut(t.Output())
 	require.NoError(t, up.ExecuteContext(t.Context()))
@@ -41,7 +41,7 @@ func TestImportIntoASlowPostgres(t *testing.T) {
 	for n := range 1000 {
 		fmt.Fprintf(&text, "%d,post,%d\n", n+1, n%9+1)
 	}
-	_, _, _, err = execute(t.Context(), nil, append(store, write(t, "likes.csv", text.String()))...)
+	_, _, _, err = executeImport(t.Context(), nil, append(store, write(t, "likes.csv", text.String()))...)
 	require.NoError(t, err)
 	var edges, counted int
 	var timedOut bool
@@ -52,11 +52,11 @@ func TestImportIntoASlowPostgres(t *testing.T) {
 
 func TestAFailedImportSaysHowFarItGot(t *testing.T) {
 	sum := ingest.Summary{Lines: 100_000, Changed: 37_903, Through: 1}
-	err := explain(Options{Path: "likes.csv"}, sum, "line 1", errors.New("gave up"))
+	err := explainImportError(importOptions{Path: "likes.csv"}, sum, "line 1", errors.New("gave up"))
 	require.ErrorContains(t, err, "at least 37903 of the 100000 rows read have been imported")
 	require.NotContains(t, err.Error(), "line 1")
 
 	sum.Through = 20_512
-	err = explain(Options{Path: "likes.csv"}, sum, "line 20512", errors.New("gave up"))
+	err = explainImportError(importOptions{Path: "likes.csv"}, sum, "line 20512", errors.New("gave up"))
 	require.ErrorContains(t, err, "including everything up to line 20512;")
 }

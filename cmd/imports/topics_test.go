@@ -23,7 +23,7 @@ var itemFlags = []string{"--kind", "items", "--item-type", "post"}
 func exportedItems(t *testing.T, file, data, format string) string {
 	t.Helper()
 	var out bytes.Buffer
-	cmd := export.NewCmd()
+	cmd := export.NewExportCmd()
 	cmd.SetArgs([]string{"-c", file, "--data", data, "--kind", "items", "--format", format})
 	cmd.SetOut(&out)
 	cmd.SetErr(io.Discard)
@@ -93,7 +93,7 @@ func TestUnreadableTopicsGetAdviceThatWorks(t *testing.T) {
 		{"", `{"item_id":1,"owner_id":[1,2]}`, "stop", "an item has one owner_id"},
 		{"", `{"item_id":[1,2],"topic":"go"}`, "stop", "make one row of each entry"},
 	} {
-		_, _, code, err := execute(t.Context(), nil, append([]string{
+		_, _, code, err := executeImport(t.Context(), nil, append([]string{
 			write(t, "input", c.text), "-c", write(t, "likectl.yaml", cmp.Or(c.settings, "embedded: true")), "--on-error", c.onError, "--data", t.TempDir(), "--dry-run",
 		}, itemFlags...)...)
 		require.ErrorContains(t, err, c.want)
@@ -106,7 +106,7 @@ func TestProgressKnowsTheRowsOfASmallFile(t *testing.T) {
 	in, err := openInput(t.Context(), nil, write(t, "input", "item_id\n"+strings.Repeat("1\n", 500)))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, in.close()) }()
-	_, err = in.survey(t.Context(), io.Discard, ingest.ReaderConfig{Types: likes.DefaultItemTypes(), ItemType: "post", Table: bulk.Items}, false)
+	_, err = in.survey(t.Context(), io.Discard, ingest.ReaderConfig{Types: likes.DefaultItemTypes(), ItemType: "post", Table: bulk.ItemsTable}, false)
 	require.NoError(t, err)
 	require.EqualValues(t, 500, in.sample(10).Total)
 }

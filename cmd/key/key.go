@@ -19,8 +19,8 @@ import (
 
 var errUnknown = errors.New("the store has no such id")
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
+// NewKeyCmd returns the command.
+func NewKeyCmd() *cobra.Command {
 	var at app.Target
 	var user, item, key string
 	cmd := &cobra.Command{

@@ -26,7 +26,7 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	ctx = untilHangup(ctx)
 
-	err := root.NewCmd().ExecuteContext(ctx)
+	err := root.NewRootCmd().ExecuteContext(ctx)
 	if ctx.Err() != nil {
 		err = asInterruption(err)
 	}

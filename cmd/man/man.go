@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// NewCmd returns the command. It is hidden: users have --help.
-func NewCmd() *cobra.Command {
+// NewManCmd returns the command. It is hidden: users have --help.
+func NewManCmd() *cobra.Command {
 	var docDir string
 	man := &cobra.Command{
 		Use:     "man DIR",

@@ -20,17 +20,17 @@ import (
 	"likectl/pkg/likes"
 )
 
-// report holds the command's options and its output.
-type report struct {
+// mergeReport holds the command's options and its output.
+type mergeReport struct {
 	From     string            `json:"from"`
 	Into     string            `json:"into"`
 	DryRun   bool              `json:"dry_run"`
 	Counters []itemmerge.Moved `json:"counters"`
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
-	var r report
+// NewMergeItemsCmd returns the command.
+func NewMergeItemsCmd() *cobra.Command {
+	var r mergeReport
 	var at app.Target
 	var output cli.Output
 	cmd := &cobra.Command{
@@ -68,7 +68,7 @@ liked throughout. If the command is interrupted, run it again; nothing counts tw
 	return cmd
 }
 
-func (r *report) merge(ctx context.Context, in *app.Service) (err error) {
+func (r *mergeReport) merge(ctx context.Context, in *app.Service) (err error) {
 	request := itemmerge.Request{DryRun: r.DryRun}
 	// Resolve the ids twice. The first pass only validates them, so that nothing is stored if either is invalid. The
 	// second pass creates any missing keys.
@@ -98,7 +98,7 @@ func (r *report) merge(ctx context.Context, in *app.Service) (err error) {
 	}
 }
 
-func (r *report) print(w io.Writer, output cli.Output) error {
+func (r *mergeReport) print(w io.Writer, output cli.Output) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(r)
 	}

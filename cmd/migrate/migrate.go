@@ -20,8 +20,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// migrateOptions are the parsed flags and arguments.
+type migrateOptions struct {
 	app.Target
 	Request migrate.Request
 	// Watch keeps printing the status until the migration waits for the operator or ends.
@@ -34,8 +34,8 @@ type Options struct {
 	alone bool
 }
 
-// NewCmd returns the command with its subcommands.
-func NewCmd() *cobra.Command {
+// NewMigrateCmd returns the command with its subcommands.
+func NewMigrateCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "migrate",
 		Short: "Move a running service to another tier, or back",
@@ -68,7 +68,7 @@ at the same path. An embedded service needs neither, and may be stopped.`,
   likectl migrate finish  -c tier1.yaml --execute`,
 		Args: cobra.NoArgs,
 	}
-	var o Options
+	var o migrateOptions
 	app.UseTarget(cmd, &o.Target)
 	flags := cmd.PersistentFlags()
 	flags.IntVar(&o.Request.To, "to", 0, "tier to move to (default: that of --target)")
@@ -103,7 +103,7 @@ at the same path. An embedded service needs neither, and may be stopped.`,
 
 // runWithoutSubcommand makes `migrate --to N` short for `migrate run --to N`. Without a target, the command needs no
 // valid configuration, since it only prints help.
-func runWithoutSubcommand(cmd *cobra.Command, o *Options) {
+func runWithoutSubcommand(cmd *cobra.Command, o *migrateOptions) {
 	flags := cmd.Flags()
 	hasTarget := func() bool { return flags.Changed("to") || flags.Changed("target") }
 	load := cmd.PersistentPreRunE
@@ -125,8 +125,8 @@ func runWithoutSubcommand(cmd *cobra.Command, o *Options) {
 	}
 }
 
-// runAction completes the options from the command line, and calls [Run].
-func runAction(cmd *cobra.Command, action migrate.Action, args []string, o Options) (err error) {
+// runAction completes the options from the command line, and calls [runMigrate].
+func runAction(cmd *cobra.Command, action migrate.Action, args []string, o migrateOptions) (err error) {
 	o.executing = executingCommand(cmd)
 	o.Request.Action = action
 	if len(args) > 0 {
@@ -140,7 +140,7 @@ func runAction(cmd *cobra.Command, action migrate.Action, args []string, o Optio
 			return err
 		}
 	}
-	return Run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+	return runMigrate(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 }
 
 // executingCommand returns the command line that carries out a plan. Someone who asks for the plan goes step by step.
@@ -152,8 +152,8 @@ func executingCommand(cmd *cobra.Command) string {
 	return cli.CommandLine(words, append(cli.FlagsExcept(cmd, "execute"), "--execute"))
 }
 
-// Run executes o.Request. It writes the result to w, and progress messages to errOut.
-func Run(ctx context.Context, w, errOut io.Writer, o Options) (err error) {
+// runMigrate executes o.Request. It writes the result to w, and progress messages to errOut.
+func runMigrate(ctx context.Context, w, errOut io.Writer, o migrateOptions) (err error) {
 	q := o.Request
 	if q.Action == migrate.ActionVerify && !q.Repair {
 		q.Execute = true // a verification without --repair changes no data

@@ -16,7 +16,7 @@ import (
 )
 
 // printPlan prints a plan without executing it, and returns an error if the plan is not feasible.
-func printPlan(w io.Writer, o Options, s *migrate.Status) (err error) {
+func printPlan(w io.Writer, o migrateOptions, s *migrate.Status) (err error) {
 	p := s.Plan
 	if o.Output == cli.JSON {
 		err = json.NewEncoder(w).Encode(s)
@@ -110,7 +110,7 @@ func heading(r *migrate.Record) string {
 	}
 }
 
-func printStatus(w io.Writer, o Options, s *migrate.Status) error {
+func printStatus(w io.Writer, o migrateOptions, s *migrate.Status) error {
 	r := &s.Record
 	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(struct {

@@ -24,7 +24,7 @@ func statusAt(step migrate.Step, route ...migrate.Side) *migrate.Status {
 
 func textOf(t *testing.T, s *migrate.Status) string {
 	var out strings.Builder
-	require.NoError(t, printStatus(&out, Options{}, s))
+	require.NoError(t, printStatus(&out, migrateOptions{}, s))
 	require.NotRegexp(t, `.{101}`, out.String())
 	return out.String()
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // summary describes a migration that has ended.
-func summary(s *migrate.Status, o Options) string {
+func summary(s *migrate.Status, o migrateOptions) string {
 	r := &s.Record
 	finished := r.Step == migrate.Finished && !r.Returning
 	var b strings.Builder

@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/ingest"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// purgeOptions are the parsed flags and arguments.
+type purgeOptions struct {
 	// Path is the file that lists the users, or "-" for standard input.
 	Path   string
 	Layout ingest.Layout
@@ -29,7 +29,7 @@ type Options struct {
 }
 
 // name returns the name of the input for use in messages.
-func (o Options) name() string {
+func (o purgeOptions) name() string {
 	if o.Path == "-" {
 		return "standard input"
 	}
@@ -42,11 +42,11 @@ type streams struct {
 	out, err io.Writer
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command { return newCmd(run) }
+// NewPurgeCmd returns the command.
+func NewPurgeCmd() *cobra.Command { return newPurgeCmd(runPurge) }
 
-func newCmd(run func(context.Context, streams, Options) error) *cobra.Command {
-	var o Options
+func newPurgeCmd(run func(context.Context, streams, purgeOptions) error) *cobra.Command {
+	var o purgeOptions
 	var onError string
 	cmd := &cobra.Command{
 		Use:   "purge --users FILE|-",

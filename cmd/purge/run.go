@@ -22,13 +22,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// run erases the listed users and prints a report, even if the erasure fails partway.
-func run(ctx context.Context, s streams, o Options) (err error) {
-	service, err := o.Describe(ctx)
+// runPurge erases the listed users and prints a report, even if the erasure fails partway.
+func runPurge(ctx context.Context, s streams, o purgeOptions) (err error) {
+	opened, err := o.Describe(ctx)
 	if err != nil {
 		return cli.Unchanged(err)
 	}
-	list, err := read(ctx, s.in, o, service.Text.Users)
+	list, err := read(ctx, s.in, o, opened.Text.Users)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	r := newReport(o, e.Name, list)
 	if len(list.IDs) > 0 {
 		if o.DryRun {
-			r.Sum, err = preview(ctx, s.err, list.IDs, e)
+			r.Sum, err = previewPurge(ctx, s.err, list.IDs, e)
 		} else {
 			r.Sum, err = purge(ctx, s.err, o, list.IDs, e)
 		}
@@ -73,7 +73,7 @@ func resolve(ctx context.Context, codec ids.Codec, list ingest.Users, dryRun boo
 	return err
 }
 
-func read(ctx context.Context, stdin io.Reader, o Options, text bool) (ingest.Users, error) {
+func read(ctx context.Context, stdin io.Reader, o purgeOptions, text bool) (ingest.Users, error) {
 	list, err := cli.ReadUsers(ctx, stdin, o.Path, o.Layout, text, o.Skip)
 	if _, bad := errors.AsType[*ingest.LineError](err); bad {
 		err = fmt.Errorf("%w; correct the line, or leave out bad rows with --on-error skip", err)
@@ -81,7 +81,7 @@ func read(ctx context.Context, stdin io.Reader, o Options, text bool) (ingest.Us
 	return list, err
 }
 
-func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserID, e *app.Service) (erase.Summary, error) {
+func purge(ctx context.Context, errOut io.Writer, o purgeOptions, users []likes.UserID, e *app.Service) (erase.Summary, error) {
 	work, err := erase.New(e, erase.Config{Users: users, PerSecond: o.PerSecond}, func(likes.UserID, store.Erasure) error { return nil })
 	if err != nil {
 		return erase.Summary{}, cli.WithCode(cli.Usage, err)
@@ -94,8 +94,8 @@ func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserI
 	return work.Run(ctx)
 }
 
-// preview performs a dry run. It counts the rows that would be erased, and the users who are already erased.
-func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *app.Service) (erase.Summary, error) {
+// previewPurge performs a dry run. It counts the rows that would be erased, and the users who are already erased.
+func previewPurge(ctx context.Context, errOut io.Writer, users []likes.UserID, e *app.Service) (erase.Summary, error) {
 	var sum erase.Summary
 	var done atomic.Int64
 	bar := progress.Start(errOut, "users", func() progress.Sample {
@@ -127,7 +127,7 @@ func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *app
 }
 
 // explain extends the error of a failed purge with how many users were erased and how to resume.
-func explain(ctx context.Context, o Options, sum erase.Summary, err error) error {
+func explain(ctx context.Context, o purgeOptions, sum erase.Summary, err error) error {
 	left := "nothing was changed: it was a dry run"
 	if !o.DryRun {
 		left = fmt.Sprintf("%s erased so far, and others may be partly erased; run the command again to resume",
@@ -143,8 +143,8 @@ func explain(ctx context.Context, o Options, sum erase.Summary, err error) error
 	}
 }
 
-// report is the command's output.
-type report struct {
+// purgeReport is the command's output.
+type purgeReport struct {
 	File       string        `json:"file"`
 	Target     string        `json:"target"`
 	DryRun     bool          `json:"dry_run"`
@@ -170,8 +170,8 @@ type badLine struct {
 	place string
 }
 
-func newReport(o Options, target string, list ingest.Users) *report {
-	r := &report{
+func newReport(o purgeOptions, target string, list ingest.Users) *purgeReport {
+	r := &purgeReport{
 		File: o.name(), Target: target, DryRun: o.DryRun, Listed: len(list.IDs), Repeated: list.Repeated, Skipped: list.Skipped, Bad: []badLine{},
 	}
 	for _, b := range list.Bad {
@@ -187,7 +187,7 @@ func newReport(o Options, target string, list ingest.Users) *report {
 	return r
 }
 
-func (r *report) print(w io.Writer, output cli.Output) error {
+func (r *purgeReport) print(w io.Writer, output cli.Output) error {
 	r.Erased = r.Sum.Users
 	r.Already = r.Sum.Already
 	r.Edges = r.Sum.Removed.Edges
@@ -234,7 +234,7 @@ func (r *report) print(w io.Writer, output cli.Output) error {
 }
 
 // ids formats the user ids as one line. It truncates a long list.
-func (r *report) ids() string {
+func (r *purgeReport) ids() string {
 	const shown = 200
 	text := "user ids:"
 	for _, id := range r.Users[:min(len(r.Users), shown)] {

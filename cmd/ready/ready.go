@@ -21,8 +21,8 @@ import (
 	"likectl/pkg/datadir"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// readyOptions are the parsed flags and arguments.
+type readyOptions struct {
 	// URL is the base URL of a listener of the server.
 	URL string
 	// Data is a data folder. If a server runs on it, that one is asked. URL may then be empty.
@@ -43,11 +43,11 @@ const (
 	maxResponse = 1 << 20
 )
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command { return newCmd(Run) }
+// NewReadyCmd returns the command.
+func NewReadyCmd() *cobra.Command { return newReadyCmd(runReady) }
 
-func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command {
-	var o Options
+func newReadyCmd(run func(context.Context, io.Writer, readyOptions) error) *cobra.Command {
+	var o readyOptions
 	cmd := &cobra.Command{
 		Use:   "ready",
 		Short: "Check whether a running server is ready, and which backends are down",
@@ -83,8 +83,8 @@ is not ready or does not respond.`,
 	return cmd
 }
 
-// Run polls the server until it is ready or o.Wait has passed, and prints the last response.
-func Run(ctx context.Context, w io.Writer, o Options) error {
+// runReady polls the server until it is ready or o.Wait has passed, and prints the last response.
+func runReady(ctx context.Context, w io.Writer, o readyOptions) error {
 	client := &http.Client{Transport: &http.Transport{Proxy: nil}, Timeout: requestTimeout}
 	defer client.CloseIdleConnections()
 	deadline := time.NewTimer(o.Wait)

@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/httpapi"
 )
 
-// serve answers with the next of the statuses, and for ever with the last.
-func serve(t *testing.T, answers ...string) string {
+// serveReadiness answers with the next of the statuses, and for ever with the last.
+func serveReadiness(t *testing.T, answers ...string) string {
 	t.Helper()
 	var asked atomic.Int64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -42,15 +42,15 @@ const (
 
 func TestItSaysWhatIsAway(t *testing.T) {
 	var out bytes.Buffer
-	require.NoError(t, Run(t.Context(), &out, Options{URL: serve(t, ready), Output: cli.Table}))
+	require.NoError(t, runReady(t.Context(), &out, readyOptions{URL: serveReadiness(t, ready), Output: cli.Table}))
 	require.Equal(t, "ready, mode 2, tier 3\nkafka is down since 2026-12-01T04:01:00Z: likes are kept\n1 operation in the spool, the oldest for 7 s\n", out.String())
 
 	out.Reset()
-	require.NoError(t, Run(t.Context(), &out, Options{URL: serve(t, ready), Output: cli.JSON}))
+	require.NoError(t, runReady(t.Context(), &out, readyOptions{URL: serveReadiness(t, ready), Output: cli.JSON}))
 	require.Equal(t, ready+"\n", out.String())
 
 	out.Reset()
-	err := Run(t.Context(), &out, Options{URL: serve(t, waiting), Output: cli.Table})
+	err := runReady(t.Context(), &out, readyOptions{URL: serveReadiness(t, waiting), Output: cli.Table})
 	require.ErrorContains(t, err, "is not ready")
 	require.Equal(t, cli.Failure, cli.CodeOf(err))
 	require.Equal(t, "not ready, mode 1, tier 3\n3 operations in the spool, the oldest for 7 s\nthe spool is full: writes are refused\n", out.String())
@@ -58,22 +58,22 @@ func TestItSaysWhatIsAway(t *testing.T) {
 
 func TestItWaits(t *testing.T) {
 	var out bytes.Buffer
-	require.NoError(t, Run(t.Context(), &out, Options{URL: serve(t, "what?", waiting, waiting, ready), Wait: time.Minute, Output: cli.Table}))
+	require.NoError(t, runReady(t.Context(), &out, readyOptions{URL: serveReadiness(t, "what?", waiting, waiting, ready), Wait: time.Minute, Output: cli.Table}))
 	require.Contains(t, out.String(), "ready, mode 2, tier 3\n")
-	require.ErrorContains(t, Run(t.Context(), io.Discard, Options{URL: serve(t, waiting), Wait: 150 * time.Millisecond}), "is not ready")
+	require.ErrorContains(t, runReady(t.Context(), io.Discard, readyOptions{URL: serveReadiness(t, waiting), Wait: 150 * time.Millisecond}), "is not ready")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.Equal(t, cli.Interrupted, cli.CodeOf(Run(ctx, io.Discard, Options{URL: serve(t, waiting), Wait: time.Minute})))
+	require.Equal(t, cli.Interrupted, cli.CodeOf(runReady(ctx, io.Discard, readyOptions{URL: serveReadiness(t, waiting), Wait: time.Minute})))
 }
 
 // TestWhatIsNoServer covers a closed port, and a server that is not likectl.
 func TestWhatIsNoServer(t *testing.T) {
-	err := Run(t.Context(), io.Discard, Options{URL: "http://127.0.0.1:1"})
+	err := runReady(t.Context(), io.Discard, readyOptions{URL: "http://127.0.0.1:1"})
 	require.ErrorContains(t, err, "no server responds")
 	require.ErrorContains(t, err, "--admin")
-	require.ErrorContains(t, Run(t.Context(), io.Discard, Options{URL: serve(t, "<html>")}), "is not a likectl server")
-	require.ErrorContains(t, Run(t.Context(), io.Discard, Options{URL: serve(t, "{}")}), "is not a likectl server")
+	require.ErrorContains(t, runReady(t.Context(), io.Discard, readyOptions{URL: serveReadiness(t, "<html>")}), "is not a likectl server")
+	require.ErrorContains(t, runReady(t.Context(), io.Discard, readyOptions{URL: serveReadiness(t, "{}")}), "is not a likectl server")
 }
 
 // TestTheRealAnswerIsUnderstood holds the two ends together.
@@ -83,13 +83,13 @@ func TestTheRealAnswerIsUnderstood(t *testing.T) {
 	s := httptest.NewServer(httpapi.NewAdmin(health))
 	defer s.Close()
 	var out bytes.Buffer
-	require.NoError(t, Run(t.Context(), &out, Options{URL: s.URL, Output: cli.Table}))
+	require.NoError(t, runReady(t.Context(), &out, readyOptions{URL: s.URL, Output: cli.Table}))
 	require.Equal(t, "ready, mode 1, tier 3\n", out.String())
 }
 
 func TestUsage(t *testing.T) {
 	for _, args := range [][]string{{"--wait", "-1s"}, {"--wait", "2h"}, {"--admin", "here"}} {
-		cmd := newCmd(func(context.Context, io.Writer, Options) error { t.Error("run"); return nil })
+		cmd := newReadyCmd(func(context.Context, io.Writer, readyOptions) error { t.Error("run"); return nil })
 		cmd.SetArgs(args)
 		cmd.SilenceErrors, cmd.SilenceUsage = true, true
 		require.Equal(t, cli.Usage, cli.CodeOf(cmd.ExecuteContext(t.Context())), args)

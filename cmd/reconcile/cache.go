@@ -28,7 +28,7 @@ type wrongLine struct {
 	Removed  bool   `json:"removed"`
 }
 
-func (p *printer) cacheLine(c reconcile.Cached) cacheLine {
+func (p *driftPrinter) cacheLine(c reconcile.Cached) cacheLine {
 	l := cacheLine{Compared: c.Present, Skipped: c.Skipped, Behind: c.Behind, Wrong: make([]wrongLine, len(c.Wrong))}
 	for i, w := range c.Wrong {
 		l.Wrong[i] = wrongLine{p.types.Counters.Name(w.Counter), p.types.Name(w.Item.Type), strconv.FormatInt(int64(w.Item.ID), 10), w.Cached, w.Stored, w.Removed}
@@ -46,7 +46,7 @@ func (p *printer) cacheLine(c reconcile.Cached) cacheLine {
 }
 
 // cache prints the cached counts that were wrong, and a note if any were not compared.
-func (p *printer) cache(c reconcile.Cached) (err error) {
+func (p *driftPrinter) cache(c reconcile.Cached) (err error) {
 	const row = "%-7s  %-30s  %12v  %12v  %s"
 	say := func(when bool, format string, args ...any) {
 		if when && err == nil {

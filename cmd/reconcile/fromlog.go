@@ -18,7 +18,7 @@ import (
 
 // runFromLog compares the databases with the log. With --rewind, it instead moves back the log offsets that the
 // databases have stored, so that the aggregators apply the records again.
-func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
+func runFromLog(ctx context.Context, out, errOut io.Writer, o reconcileOptions) (err error) {
 	if !o.Config.Needs().Log && installation.RequireStore(o.Config) != nil {
 		return noLog(o.Config.Tier)
 	}
@@ -70,7 +70,7 @@ func bindTopic(ctx context.Context, errOut io.Writer, t *app.Stores) error {
 }
 
 // goesOnElsewhere reports whether later likes are in a topic that the configured service does not read.
-func goesOnElsewhere(o Options, sum fromlog.Summary) bool {
+func goesOnElsewhere(o reconcileOptions, sum fromlog.Summary) bool {
 	return sum.ContinuedIn != "" && sum.ContinuedIn != o.Config.Kafka.Topic
 }
 
@@ -97,7 +97,7 @@ func compareLog(ctx context.Context, p *logPrinter, errOut io.Writer, walk *from
 }
 
 // logVerdict converts the result of a comparison into the command's error and exit code.
-func logVerdict(o Options, sum fromlog.Summary, err error) error {
+func logVerdict(o reconcileOptions, sum fromlog.Summary, err error) error {
 	switch left := sum.Differences - sum.Repaired; {
 	case err != nil:
 		return unfinished(o, cli.Count(sum.Records, "record"), err)
@@ -118,7 +118,7 @@ func logVerdict(o Options, sum fromlog.Summary, err error) error {
 }
 
 // rewind makes the aggregators apply records again. Unless --no-wait is set, it waits for them to finish.
-func rewind(ctx context.Context, p *logPrinter, errOut io.Writer, o Options, walk *fromlog.Walk) error {
+func rewind(ctx context.Context, p *logPrinter, errOut io.Writer, o reconcileOptions, walk *fromlog.Walk) error {
 	all, err := walk.Rewinding(ctx)
 	if err != nil {
 		return usage.Mark(err)

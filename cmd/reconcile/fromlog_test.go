@@ -45,8 +45,8 @@ func TestMain(m *testing.M) {
 
 const logPartitions = 8
 
-// service is a service at tier 3 on real servers: two Postgres, Kafka and Redis.
-type service struct {
+// loggedService is a service at tier 3 on real servers: two Postgres, Kafka and Redis.
+type loggedService struct {
 	t     *testing.T
 	file  string
 	cfg   config.Config
@@ -56,10 +56,10 @@ type service struct {
 	clock atomic.Int64
 }
 
-func newService(t *testing.T) *service {
+func newService(t *testing.T) *loggedService {
 	t.Helper()
 	server, cache, broker := containers.SharedPostgres(t), containers.SharedRedis(t), containers.SharedKafka(t)
-	s := &service{t: t, file: filepath.Join(t.TempDir(), "tier3.yaml")}
+	s := &loggedService{t: t, file: filepath.Join(t.TempDir(), "tier3.yaml")}
 	var clusters []string
 	for _, slots := range []string{"0-127", "128-255"} {
 		dsn := server.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
@@ -98,7 +98,7 @@ kafka: {addrs: [%q], topic: %s, dead_letter_topic: %s-dead, partitions: %d, repl
 }
 
 // start starts the instance, which applies the log, until stop.
-func (s *service) start() {
+func (s *loggedService) start() {
 	s.t.Helper()
 	server, err := app.Open(s.t.Context(), s.cfg, slog.New(slog.DiscardHandler), false)
 	require.NoError(s.t, err)
@@ -114,7 +114,7 @@ func (s *service) start() {
 }
 
 // append appends operations to the log.
-func (s *service) append(ms ...likes.Mutation) error {
+func (s *loggedService) append(ms ...likes.Mutation) error {
 	parts := make([]store.Part, logPartitions)
 	for p := range parts {
 		parts[p].Partition = p
@@ -162,7 +162,7 @@ func some(from, n int) (ms []likes.Mutation) {
 }
 
 // exec changes rows in both databases and returns how many.
-func (s *service) exec(statement string) (n int64) {
+func (s *loggedService) exec(statement string) (n int64) {
 	s.t.Helper()
 	for _, conn := range s.conns {
 		tag, err := conn.Exec(s.t.Context(), statement)
@@ -173,7 +173,7 @@ func (s *service) exec(statement string) (n int64) {
 }
 
 // int adds up a number of both databases.
-func (s *service) int(query string) (sum int64) {
+func (s *loggedService) int(query string) (sum int64) {
 	s.t.Helper()
 	for _, conn := range s.conns {
 		var n int64
@@ -184,7 +184,7 @@ func (s *service) int(query string) (sum int64) {
 }
 
 // tables returns all that is stored, in text.
-func (s *service) tables() (rows []string) {
+func (s *loggedService) tables() (rows []string) {
 	s.t.Helper()
 	for _, query := range []string{
 		"select concat_ws(' ', counter, item_id, user_id, clock, liked, liked_at) from edges order by counter, item_type, item_id, user_id",
@@ -203,7 +203,7 @@ func (s *service) tables() (rows []string) {
 }
 
 // same reports only the rows that changed, since the full list is too long to read.
-func (s *service) same(before []string) {
+func (s *loggedService) same(before []string) {
 	s.t.Helper()
 	now := s.tables()
 	require.Len(s.t, now, len(before))
@@ -218,7 +218,7 @@ type report struct {
 	summaryLine
 }
 
-func (s *service) reconcile(code int, args ...string) (r report) {
+func (s *loggedService) reconcile(code int, args ...string) (r report) {
 	s.t.Helper()
 	out, got, err := execute(s.t, append([]string{"--from-log", "-o", "json", "-c", s.file}, args...)...)
 	require.Equal(s.t, code, got, "%v: %s", err, out)
@@ -228,7 +228,7 @@ func (s *service) reconcile(code int, args ...string) (r report) {
 }
 
 // settled waits until all of the log is applied.
-func (s *service) settled() {
+func (s *loggedService) settled() {
 	s.t.Helper()
 	require.Eventually(s.t, func() bool {
 		bounds, err := s.log.Bounds(s.t.Context())
@@ -314,7 +314,7 @@ func TestFromLog(t *testing.T) {
 }
 
 // rewinds: the aggregators that run give all of it back.
-func (s *service) rewinds(before []string) {
+func (s *loggedService) rewinds(before []string) {
 	t := s.t
 	s.exec("delete from edges where user_id % 7 = 1")
 	s.exec("update counters c set count = (select count(*) from edges e where e.counter = c.counter and e.item_type = c.item_type and e.item_id = c.item_id and liked) where counter in (1, 4)")
@@ -346,7 +346,7 @@ func (s *service) rewinds(before []string) {
 }
 
 // badInput: wrong usage changes nothing.
-func (s *service) badInput() {
+func (s *loggedService) badInput() {
 	t := s.t
 	s.stop() // makes leftovers visible
 	s.exec("delete from edges where user_id = 1")
@@ -393,7 +393,7 @@ func TestFromLogFollowsAMigration(t *testing.T) {
 	cfg := config.Default()
 	cfg.Tier, cfg.Embedded = 3, true
 	cfg.Data, cfg.Listen, cfg.AdminListen = filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "127.0.0.1:0"
-	s := &service{t: t, cfg: cfg}
+	s := &loggedService{t: t, cfg: cfg}
 	s.start()
 	s.stop()
 	record := fmt.Appendf(nil, `{"step":"finished","route":[{"tier":2,"embedded":true},{"tier":3,"embedded":true,"topic":%q}]}`, cfg.Kafka.Topic)

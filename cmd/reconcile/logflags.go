@@ -29,7 +29,7 @@ type given struct {
 	since, until, partitions string
 }
 
-func logFlags(cmd *cobra.Command, o *Options) *given {
+func logFlags(cmd *cobra.Command, o *reconcileOptions) *given {
 	g := &given{cmd: cmd}
 	set := cmd.Flags()
 	set.BoolVar(&o.FromLog, "from-log", false, "compare the databases with the log, and apply missing records again")
@@ -43,7 +43,7 @@ func logFlags(cmd *cobra.Command, o *Options) *given {
 }
 
 // complete parses the flags into o.Log. It rejects flags that would have no effect or that contradict each other.
-func (g *given) complete(o *Options, now time.Time) (err error) {
+func (g *given) complete(o *reconcileOptions, now time.Time) (err error) {
 	set := g.cmd.Flags()
 	for _, name := range []string{"until", "partitions", "rewind", "no-wait", "closed-topic"} {
 		if set.Changed(name) && !o.FromLog {

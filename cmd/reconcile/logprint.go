@@ -17,7 +17,7 @@ import (
 // memory use is constant and an interrupted run still shows what it found.
 type logPrinter struct {
 	w      io.Writer
-	o      Options
+	o      reconcileOptions
 	types  likes.ItemTypes
 	texts  textIDs
 	target string

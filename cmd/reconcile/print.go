@@ -13,9 +13,9 @@ import (
 	"likectl/pkg/reconcile"
 )
 
-// printer prints the counters that differ from their number of edges. It prints each counter immediately, so memory
+// driftPrinter prints the counters that differ from their number of edges. It prints each counter immediately, so memory
 // use is constant and an interrupted run still shows what it found.
-type printer struct {
+type driftPrinter struct {
 	w      io.Writer
 	output cli.Output
 	dryRun bool
@@ -29,12 +29,12 @@ type printer struct {
 	largest largest
 }
 
-func newPrinter(w io.Writer, o Options, t *app.Service) *printer {
-	return &printer{w: w, output: o.Output, dryRun: o.DryRun, admin: o.Admin, types: t.Types, store: t.Name, items: o.Items}
+func newPrinter(w io.Writer, o reconcileOptions, t *app.Service) *driftPrinter {
+	return &driftPrinter{w: w, output: o.Output, dryRun: o.DryRun, admin: o.Admin, types: t.Types, store: t.Name, items: o.Items}
 }
 
 // begin prints the heading.
-func (p *printer) begin() error {
+func (p *driftPrinter) begin() error {
 	if p.output == cli.JSON {
 		return nil
 	}
@@ -58,23 +58,23 @@ type driftLine struct {
 	RightAt time.Time `json:"right_at,omitzero"`
 }
 
-func (p *printer) driftLine(f reconcile.Found) driftLine {
+func (p *driftPrinter) driftLine(f reconcile.Found) driftLine {
 	return driftLine{
 		p.types.Counters.Name(f.Counter), p.types.Name(f.Item.Type), strconv.FormatInt(int64(f.Item.ID), 10),
 		f.Stored, f.Edges, f.Difference(), f.Missing, f.Repaired, f.Cause(), f.RightAt,
 	}
 }
 
-const row = "%-7s  %-30s  %12s  %12s  %12s  %-7s  %s\n"
+const driftRow = "%-7s  %-30s  %12s  %12s  %12s  %-7s  %s\n"
 
-func (p *printer) found(f reconcile.Found) error {
+func (p *driftPrinter) found(f reconcile.Found) error {
 	p.n++
 	p.largest.add(f)
 	if p.output == cli.JSON {
 		return element(p.w, p.n, "drifts", p.driftLine(f))
 	}
 	if p.n == 1 {
-		if _, err := fmt.Fprintf(p.w, row, "COUNTER", "ITEM", "STORED", "EDGES", "DIFFERENCE", "CAUSE", "STATE"); err != nil {
+		if _, err := fmt.Fprintf(p.w, driftRow, "COUNTER", "ITEM", "STORED", "EDGES", "DIFFERENCE", "CAUSE", "STATE"); err != nil {
 			return err
 		}
 	}
@@ -94,7 +94,7 @@ func element(w io.Writer, n int, list string, line any) error {
 	return err
 }
 
-func (p *printer) row(f reconcile.Found) error {
+func (p *driftPrinter) row(f reconcile.Found) error {
 	state := "repaired"
 	switch {
 	case p.dryRun:
@@ -106,14 +106,14 @@ func (p *printer) row(f reconcile.Found) error {
 	if f.Missing {
 		stored = "none"
 	}
-	_, err := fmt.Fprintf(p.w, row, p.types.Counters.Name(f.Counter), p.texts.item(p.types, f.Item),
+	_, err := fmt.Fprintf(p.w, driftRow, p.types.Counters.Name(f.Counter), p.texts.item(p.types, f.Item),
 		stored, strconv.FormatInt(f.Edges, 10), fmt.Sprintf("%+d", f.Difference()), f.Cause(), state)
 	return err
 }
 
 // printLargest prints the largest differences again if many were found. It also prints when all counters were last known
 // to be correct.
-func (p *printer) printLargest() error {
+func (p *driftPrinter) printLargest() error {
 	if len(p.largest) == 0 {
 		return nil
 	}
@@ -134,7 +134,7 @@ func (p *printer) printLargest() error {
 }
 
 // summary prints the totals after the list of differences. If the scan stopped early, complete is false.
-func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bool) error {
+func (p *driftPrinter) summary(sum reconcile.Summary, took time.Duration, complete bool) error {
 	seconds := took.Seconds()
 	if p.output == cli.JSON {
 		return p.summaryJSON(sum, seconds, complete)
@@ -164,7 +164,7 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 }
 
 // summaryJSON ends the list of differences, and prints the totals as further members of the same JSON object.
-func (p *printer) summaryJSON(sum reconcile.Summary, seconds float64, complete bool) error {
+func (p *driftPrinter) summaryJSON(sum reconcile.Summary, seconds float64, complete bool) error {
 	before := "\n]"
 	if p.n == 0 {
 		before = `{"drifts":[]`
@@ -193,7 +193,7 @@ func (p *printer) summaryJSON(sum reconcile.Summary, seconds float64, complete b
 }
 
 // counters prints how many counters were compared, how many differed, and how many were repaired.
-func (p *printer) counters(sum reconcile.Summary, seconds float64, complete bool) error {
+func (p *driftPrinter) counters(sum reconcile.Summary, seconds float64, complete bool) error {
 	text := "all equal their likes"
 	if sum.Checked == 1 {
 		text = "it equals its likes"
@@ -224,7 +224,7 @@ func (p *printer) counters(sum reconcile.Summary, seconds float64, complete bool
 	return p.line("%s compared in %.3f s: %s", cli.Count(sum.Checked, "counter"), seconds, text)
 }
 
-func (p *printer) line(format string, args ...any) error {
+func (p *driftPrinter) line(format string, args ...any) error {
 	_, err := fmt.Fprintf(p.w, format+"\n", args...)
 	return err
 }

@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/reconcile"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// reconcileOptions are the parsed flags and arguments.
+type reconcileOptions struct {
 	// Items lists the items to check, as TYPE:ID. If it is empty, all counters are checked.
 	Items   []string
 	Counter string
@@ -31,11 +31,11 @@ type Options struct {
 	Log     LogOptions
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command { return newCmd(run) }
+// NewReconcileCmd returns the command.
+func NewReconcileCmd() *cobra.Command { return newReconcileCmd(runReconcile) }
 
-func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) error) *cobra.Command {
-	var o Options
+func newReconcileCmd(run func(ctx context.Context, out, errOut io.Writer, o reconcileOptions) error) *cobra.Command {
+	var o reconcileOptions
 	var all, resume, restart bool
 	cmd := &cobra.Command{
 		Use:   "reconcile {--dry-run | --all | --item TYPE:ID | --since TIME | --from-log}",
@@ -139,7 +139,7 @@ func startOf(resume, restart, savesPosition bool) (reconcile.Start, error) {
 }
 
 // check validates the flags. In particular, the user must choose explicitly between a dry run and a repair.
-func check(o Options, all, counter bool) error {
+func check(o reconcileOptions, all, counter bool) error {
 	switch {
 	case o.FromLog && (all || len(o.Items) > 0 || counter):
 		return cli.Usagef("--from-log and --since go through the log, and not by --all, --item or --counter: leave these out")

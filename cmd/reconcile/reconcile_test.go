@@ -29,7 +29,7 @@ import (
 
 func execute(t *testing.T, args ...string) (out string, code int, err error) {
 	t.Helper()
-	cmd := NewCmd()
+	cmd := NewReconcileCmd()
 	var stdout bytes.Buffer
 	cmd.SetArgs(args)
 	cmd.SetOut(&stdout)
@@ -79,7 +79,7 @@ func damage(t *testing.T, data string, statements ...string) {
 
 func TestTheLargestAreListedAgain(t *testing.T) {
 	var out bytes.Buffer
-	p := &printer{w: &out, output: cli.Table, dryRun: true, types: likes.DefaultItemTypes()}
+	p := &driftPrinter{w: &out, output: cli.Table, dryRun: true, types: likes.DefaultItemTypes()}
 	for n := range int64(30) {
 		f := reconcile.Found{Drift: store.Drift{Key: store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(n + 1)}}, Edges: 100}}
 		f.Stored = f.Edges + (n*7)%30*(1-2*(n%2)) // sizes 0 to 29, of both signs
@@ -100,14 +100,14 @@ func TestTheLargestAreListedAgain(t *testing.T) {
 // The report mentions neither unchecked counters nor repairs that were not requested.
 func TestAWalkThatBrokeOffAtOnceSaysSo(t *testing.T) {
 	var out bytes.Buffer
-	p := &printer{w: &out, output: cli.Table, dryRun: true, types: likes.DefaultItemTypes()}
+	p := &driftPrinter{w: &out, output: cli.Table, dryRun: true, types: likes.DefaultItemTypes()}
 	require.NoError(t, p.summary(reconcile.Summary{}, time.Second, false))
 	require.Equal(t, "no counter was compared in 1.000 s\n", out.String())
 
-	err := verdict(Options{DryRun: true}, reconcile.Summary{Checked: 3}, likes.ErrUnavailable)
+	err := verdict(reconcileOptions{DryRun: true}, reconcile.Summary{Checked: 3}, likes.ErrUnavailable)
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 	require.ErrorContains(t, err, "stopped after 3 counters; nothing was changed (dry run), run it again for the rest")
-	require.ErrorContains(t, verdict(Options{}, reconcile.Summary{}, likes.ErrUnavailable), "what was repaired stays repaired")
+	require.ErrorContains(t, verdict(reconcileOptions{}, reconcile.Summary{}, likes.ErrUnavailable), "what was repaired stays repaired")
 }
 
 func TestDryRunThenOneItemThenAll(t *testing.T) {
@@ -241,11 +241,11 @@ func TestUsageErrors(t *testing.T) {
 	}
 }
 
-func TestExamplesParse(t *testing.T) {
+func TestReconcileExamplesParse(t *testing.T) {
 	t.Setenv("LIKECTL_POSTGRES_DSN", "")
-	for line := range strings.Lines(NewCmd().Example) {
+	for line := range strings.Lines(NewReconcileCmd().Example) {
 		_, command, _ := strings.Cut(line, "likectl reconcile ")
-		cmd := newCmd(func(context.Context, io.Writer, io.Writer, Options) error { return nil })
+		cmd := newReconcileCmd(func(context.Context, io.Writer, io.Writer, reconcileOptions) error { return nil })
 		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
 		require.NoError(t, cmd.Execute(), line)
 	}

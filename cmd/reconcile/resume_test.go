@@ -47,7 +47,7 @@ func TestAllResumesAfterAnInterrupt(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				var stderr bytes.Buffer
-				cmd := NewCmd()
+				cmd := NewReconcileCmd()
 				cmd.SetArgs(append(more, args...))
 				cmd.SetOut(interrupter{stopAt, cancel})
 				cmd.SetErr(&stderr)

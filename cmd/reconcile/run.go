@@ -18,8 +18,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// run compares the counters with their edges and prints a report, even if the comparison fails partway.
-func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
+// runReconcile compares the counters with their edges and prints a report, even if the comparison fails partway.
+func runReconcile(ctx context.Context, out, errOut io.Writer, o reconcileOptions) (err error) {
 	if o.FromLog {
 		return runFromLog(ctx, out, errOut, o)
 	}
@@ -40,7 +40,7 @@ func isID(item string) bool {
 }
 
 // walkAndPrint compares the counters that o selects with their edges, and prints the differences and the totals.
-func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.Service) error {
+func walkAndPrint(ctx context.Context, out, errOut io.Writer, o reconcileOptions, t *app.Service) error {
 	counters := t.Types.Counters.Sets()
 	if o.Counter != "" {
 		counter, err := t.Types.Counters.ParseSet(o.Counter)
@@ -99,7 +99,7 @@ func reconcileInParts(ctx context.Context, t *app.Service, c reconcile.Config, p
 }
 
 // verdict converts the result of a scan into the command's error and exit code.
-func verdict(o Options, sum reconcile.Summary, err error) error {
+func verdict(o reconcileOptions, sum reconcile.Summary, err error) error {
 	switch left := sum.Drifted - sum.Repaired; {
 	case err != nil:
 		return unfinished(o, cli.Count(sum.Checked, "counter"), err)
@@ -130,7 +130,7 @@ func lostIDs(n int64) error {
 
 // unfinished returns the error for a scan that stopped early. The done argument says how far the scan got, as in "12
 // counters".
-func unfinished(o Options, done string, err error) error {
+func unfinished(o reconcileOptions, done string, err error) error {
 	kept := "what was repaired stays repaired"
 	if o.DryRun {
 		kept = "nothing was changed (dry run)"

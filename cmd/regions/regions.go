@@ -23,8 +23,8 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// NewCmd returns the command with its subcommands.
-func NewCmd() *cobra.Command {
+// NewRegionsCmd returns the command with its subcommands.
+func NewRegionsCmd() *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "regions",
@@ -50,7 +50,7 @@ The exit code is 1 if a flow does not work or a region is out of reach, 4 if cou
 		if *timeout <= 0 || *sample < 1 || *sample > 100_000 {
 			return cli.Usagef("want --timeout above 0 and --sample from 1 to 100000")
 		}
-		return printStatus(cmd.OutOrStdout(), output, status(cmd.Context(), *cfg, *timeout, *sample))
+		return printRegions(cmd.OutOrStdout(), output, readRegions(cmd.Context(), *cfg, *timeout, *sample))
 	})
 	cmd.AddCommand(mirrorConfigCmd(cfg), joinCmd(cfg), leaveCmd(cfg), promoteCmd(cfg), verifyCmd(cfg), seedCmd(cfg))
 	return cmd

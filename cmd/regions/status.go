@@ -37,8 +37,8 @@ type pair struct {
 	Home string `json:"home"`
 }
 
-// status measures the replication lag between all regions. It then compares a sample of counts for each pair of regions.
-func status(ctx context.Context, cfg config.Config, timeout time.Duration, sample int) []pair {
+// readRegions measures the replication lag between all regions. It then compares a sample of counts for each pair of regions.
+func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, sample int) []pair {
 	// Probe the flows while the regions are opened.
 	var flows []mirror.Flow
 	var all sync.WaitGroup
@@ -115,8 +115,8 @@ func homeOf(ctx context.Context, regions []*app.Region) string {
 	return newest.Home
 }
 
-// printStatus prints the pairs. It returns an error if a measurement failed or if counts differ.
-func printStatus(w io.Writer, output cli.Output, pairs []pair) (err error) {
+// printRegions prints the pairs. It returns an error if a measurement failed or if counts differ.
+func printRegions(w io.Writer, output cli.Output, pairs []pair) (err error) {
 	table := make([][]string, 0, 1+len(pairs))
 	table = append(table, []string{"FROM", "TO", "LAG", "DIVERGED COUNTERS"})
 	diverged := false

@@ -26,16 +26,16 @@ import (
 	stored "likectl/pkg/store/profile"
 )
 
-type options struct {
+type restoreOptions struct {
 	path          string
 	dryRun, check bool
 	output        cli.Output
 	config        config.Config
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
-	var o options
+// NewRestoreCmd returns the command.
+func NewRestoreCmd() *cobra.Command {
+	var o restoreOptions
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Load a backup into an empty store of any tier",
@@ -70,13 +70,13 @@ servers and other commands refuse the store.`,
 				return err
 			}
 		}
-		return run(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+		return runRestore(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
 	return cmd
 }
 
-// run checks the backup, restores it unless --check is set, and prints a summary.
-func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) error {
+// runRestore checks the backup, restores it unless --check is set, and prints a summary.
+func runRestore(ctx context.Context, in io.Reader, out, errOut io.Writer, o restoreOptions) error {
 	began := time.Now()
 	file, sum, err := check(ctx, in, errOut, o.path)
 	if file != nil {
@@ -183,7 +183,7 @@ func requireRules(cfg config.Config, h backup.Header) error {
 }
 
 // restore loads the backup into the configured store, and returns the store's name.
-func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.Writer, o options) (into string, err error) {
+func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.Writer, o restoreOptions) (into string, err error) {
 	if err := backup.SameTypes(sum.Header.ItemTypes, profile.ItemTypes(o.config), "items.types of the configuration"); err != nil {
 		return "", unchanged(ctx, err)
 	}

@@ -25,8 +25,8 @@ type options struct {
 	output      cli.Output
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
+// NewRetractCmd returns the command.
+func NewRetractCmd() *cobra.Command {
 	var o options
 	cmd := &cobra.Command{
 		Use:   "retract --user ID | --users FILE | --item TYPE:ID",

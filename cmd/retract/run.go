@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-type report struct {
+type retractReport struct {
 	DryRun bool `json:"dry_run"`
 	Listed int  `json:"listed"`
 	// Users is the number of users who had a selected reaction.
@@ -69,8 +69,8 @@ func (o *options) checkIDs(ctx context.Context, in *app.Service) (err error) {
 }
 
 // retract removes the selected reactions while it shows progress. It returns the report even on failure.
-func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io.Writer) (*report, error) {
-	r := &report{DryRun: o.selection.DryRun, Listed: len(o.users), Counters: map[string]int64{}}
+func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io.Writer) (*retractReport, error) {
+	r := &retractReport{DryRun: o.selection.DryRun, Listed: len(o.users), Counters: map[string]int64{}}
 	affected := map[int64]bool{}
 	var mu sync.Mutex
 	var finished int64
@@ -110,7 +110,7 @@ func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io
 	})
 }
 
-func (r *report) print(w io.Writer, output cli.Output) error {
+func (r *retractReport) print(w io.Writer, output cli.Output) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(r)
 	}

@@ -17,7 +17,7 @@ func TestEveryHelpFits100Columns(t *testing.T) {
 			visit(sub)
 		}
 	}
-	root := NewCmd()
+	root := NewRootCmd()
 	root.SetOut(&help)
 	visit(root)
 	require.Contains(t, help.String(), "likectl test-server --tier 3")

@@ -85,7 +85,7 @@ func exposition(t *testing.T, m *telemetry.Metrics) string {
 
 func scrapeIdleServer(t *testing.T) string {
 	admin := porttest.MustAddr(t)
-	server := NewCmd()
+	server := NewRootCmd()
 	server.SetOut(io.Discard)
 	server.SetErr(io.Discard)
 	server.SetArgs([]string{"serve", "--embedded", "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--admin-listen", admin})

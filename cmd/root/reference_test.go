@@ -100,7 +100,7 @@ func linkTo(heading string) string {
 }
 
 func commandsPage(t *testing.T, p *page) {
-	root := NewCmd()
+	root := NewRootCmd()
 	p.paragraph("# Commands")
 	p.paragraph("`likectl help COMMAND` prints the same descriptions. `likectl completion SHELL` prints a shell's completions.")
 	index := make([][]string, 0, len(root.Commands()))

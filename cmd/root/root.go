@@ -45,9 +45,9 @@ import (
 // The help lists commands in the order in which they are added.
 func init() { cobra.EnableCommandSorting = false }
 
-// NewCmd returns likectl with all its commands. Errors of flags and arguments
+// NewRootCmd returns likectl with all its commands. Errors of flags and arguments
 // carry the exit code 2.
-func NewCmd() *cobra.Command {
+func NewRootCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "likectl",
 		Short: "An exact like counter, from one process to a fleet",
@@ -72,17 +72,17 @@ These commands need no setup:
 			cmd.AddCommand(c)
 		}
 	}
-	group("First steps", serve.NewCmd(), token.NewCmd(), onlyGroups(config.NewCmd()), onlyGroups(schema.NewCmd()), testserver.NewCmd())
-	group("Move data in and out", imports.NewCmd(), export.NewCmd(), changes.NewCmd(), backup.NewCmd(), restore.NewCmd())
-	group("Users and items", lookup.NewItemCmd(), lookup.NewUserCmd(), retract.NewCmd(), erase.NewCmd(), purge.NewCmd(), erase.NewMergeCmd(), mergeitems.NewCmd(), key.NewCmd())
-	group("Check a service", doctor.NewCmd(), ready.NewCmd(), top.NewCmd(), reconcile.NewCmd())
-	group("Choose and change the tier", tiers.NewCmd(), bench.NewCmd(), migrate.NewCmd())
-	group("From tier 2 (Redis)", onlyGroups(spool.NewCmd()))
-	group("From tier 3 (Kafka)", onlyGroups(dlq.NewCmd()), onlyGroups(slots.NewCmd()))
-	group("From tier 4 (Cassandra)", hot.NewCmd())
-	group("Tier 5 (regions)", regions.NewCmd(), audit.NewCmd())
+	group("First steps", serve.NewServeCmd(), token.NewTokenCmd(), onlyGroups(config.NewConfigCmd()), onlyGroups(schema.NewSchemaCmd()), testserver.NewTestServerCmd())
+	group("Move data in and out", imports.NewImportCmd(), export.NewExportCmd(), changes.NewChangesCmd(), backup.NewBackupCmd(), restore.NewRestoreCmd())
+	group("Users and items", lookup.NewItemCmd(), lookup.NewUserCmd(), retract.NewRetractCmd(), erase.NewEraseCmd(), purge.NewPurgeCmd(), erase.NewMergeUsersCmd(), mergeitems.NewMergeItemsCmd(), key.NewKeyCmd())
+	group("Check a service", doctor.NewDoctorCmd(), ready.NewReadyCmd(), top.NewTopCmd(), reconcile.NewReconcileCmd())
+	group("Choose and change the tier", tiers.NewTiersCmd(), bench.NewBenchCmd(), migrate.NewMigrateCmd())
+	group("From tier 2 (Redis)", onlyGroups(spool.NewSpoolCmd()))
+	group("From tier 3 (Kafka)", onlyGroups(dlq.NewDLQCmd()), onlyGroups(slots.NewSlotsCmd()))
+	group("From tier 4 (Cassandra)", hot.NewHotCmd())
+	group("Tier 5 (regions)", regions.NewRegionsCmd(), audit.NewAuditCmd())
 	cmd.AddCommand(
-		man.NewCmd(),
+		man.NewManCmd(),
 		exitCodes(),
 		&cobra.Command{
 			Use: "version", Short: "Print the version", Args: cobra.NoArgs,

@@ -14,7 +14,7 @@ import (
 
 func run(t *testing.T, args ...string) (string, error) {
 	var out strings.Builder
-	cmd := NewCmd()
+	cmd := NewRootCmd()
 	cmd.SetOut(&out)
 	cmd.SetErr(&out)
 	cmd.SetArgs(append([]string{}, args...))
@@ -35,7 +35,7 @@ func withSubcommands(cmd *cobra.Command) (all []*cobra.Command) {
 func TestNoCommandAcceptsFlagsAndDoesNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var groups []string
-	for _, cmd := range withSubcommands(NewCmd()) {
+	for _, cmd := range withSubcommands(NewRootCmd()) {
 		path := strings.Fields(cmd.CommandPath())[1:]
 		out, err := run(t, path...)
 		if !strings.Contains(out, "Available Commands:") {

@@ -25,8 +25,8 @@ import (
 	"likectl/pkg/store/sqlite"
 )
 
-// NewCmd returns the command with its subcommands.
-func NewCmd() *cobra.Command {
+// NewSchemaCmd returns the command with its subcommands.
+func NewSchemaCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "schema",
 		Short: "Create or show the tables of the configured store",
@@ -56,7 +56,7 @@ func NewCmd() *cobra.Command {
 				if creates { // only a database with its schema can be opened
 					nameStore(cmd, output, cfg)
 				}
-				err = errors.Join(err, Print(cmd.OutOrStdout(), output, migrations))
+				err = errors.Join(err, printMigrations(cmd.OutOrStdout(), output, migrations))
 				if err == nil && creates {
 					err = warnUntuned(cmd, cfg)
 				}
@@ -68,9 +68,9 @@ func NewCmd() *cobra.Command {
 	}
 
 	addSubcommand("up", "Apply pending schema migrations; safe to run concurrently",
-		"  likectl schema up -c configs/tier1.yaml\n  likectl schema up --data likectl-data", Up, true)
+		"  likectl schema up -c configs/tier1.yaml\n  likectl schema up --data likectl-data", schemaUp, true)
 	addSubcommand("status", "List the migrations and when each was applied",
-		"  likectl schema status -c configs/tier1.yaml --output json", Status, false)
+		"  likectl schema status -c configs/tier1.yaml --output json", schemaStatus, false)
 	cmd.AddCommand(identityCmd(&cfg), renameTypeCmd(&cfg))
 	return cmd
 }
@@ -91,8 +91,8 @@ func renameTypeCmd(cfg *config.Config) *cobra.Command {
 	}
 }
 
-// Up applies the pending migrations and returns them. On error, it returns the migrations applied so far.
-func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
+// schemaUp applies the pending migrations and returns them. On error, it returns the migrations applied so far.
+func schemaUp(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	if cfg.Postgres.DSN != "" {
 		done, err := upAll(ctx, cfg)
 		if err != nil {
@@ -163,8 +163,8 @@ func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, err
 	return listed(installation.IndexByTime(ctx, cfg, os.Stderr))
 }
 
-// Status returns all schema migrations. A pending migration has a zero AppliedAt.
-func Status(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
+// schemaStatus returns all schema migrations. A pending migration has a zero AppliedAt.
+func schemaStatus(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	if cfg.Postgres.DSN != "" {
 		all, err := eachDatabase(cfg, func(dsn string) ([]store.Migration, error) { return postgres.SchemaStatus(ctx, dsn) })
 		if err != nil {
@@ -263,8 +263,8 @@ func warnPartitions(cmd *cobra.Command, cfg config.Config) error {
 	return nil
 }
 
-// Print writes the migrations to w as a table or as JSON.
-func Print(w io.Writer, output cli.Output, migrations []store.Migration) error {
+// printMigrations writes the migrations to w as a table or as JSON.
+func printMigrations(w io.Writer, output cli.Output, migrations []store.Migration) error {
 	type row struct {
 		Version   int64      `json:"version"`
 		Name      string     `json:"name"`

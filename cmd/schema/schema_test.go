@@ -25,9 +25,9 @@ func TestUpOfSeveralDatabases(t *testing.T) {
 		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(server.Database(t))})
 	}
 	cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // as it is loaded
-	done, err := Up(ctx, cfg)
+	done, err := schemaUp(ctx, cfg)
 	require.NoError(t, err)
-	status, err := Status(ctx, cfg)
+	status, err := schemaStatus(ctx, cfg)
 	require.NoError(t, err)
 	require.Len(t, done, len(status))
 	steps := len(status) / 2
@@ -49,16 +49,16 @@ func TestUpOfSeveralDatabases(t *testing.T) {
 	}
 	require.Equal(t, keys[0], keys[1])
 
-	done, err = Up(ctx, cfg)
+	done, err = schemaUp(ctx, cfg)
 	require.NoError(t, err)
 	require.Len(t, done, 1)
 	require.Equal(t, "database 1: records of 1 erased users copied from database 0", done[0].Name)
-	done, err = Up(ctx, cfg)
+	done, err = schemaUp(ctx, cfg)
 	require.NoError(t, err)
 	require.Empty(t, done)
 
 	cfg.Postgres.Clusters[1].DSN = "postgres://u:hunter2@127.0.0.1:1/x"
-	_, err = Up(ctx, cfg)
+	_, err = schemaUp(ctx, cfg)
 	require.Error(t, err)
 	require.NotContains(t, err.Error(), "hunter2")
 }
@@ -67,10 +67,10 @@ func TestUpOfSeveralDatabases(t *testing.T) {
 func TestOneDatabaseIsListedWithoutANumber(t *testing.T) {
 	cfg := config.Default()
 	cfg.Postgres.DSN = config.Secret(containers.SharedPostgres(t).Database(t))
-	done, err := Up(t.Context(), cfg)
+	done, err := schemaUp(t.Context(), cfg)
 	require.NoError(t, err)
 	var text bytes.Buffer
-	require.NoError(t, Print(&text, cli.Table, done))
+	require.NoError(t, printMigrations(&text, cli.Table, done))
 	require.Contains(t, text.String(), "00001_edges.sql")
 	require.NotContains(t, text.String(), "database")
 }
@@ -84,9 +84,9 @@ func TestALayoutThatDiffersIsNamed(t *testing.T) {
 		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(server.Database(t))})
 	}
 	cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN
-	_, err := Up(t.Context(), cfg)
+	_, err := schemaUp(t.Context(), cfg)
 	require.NoError(t, err)
-	cmd := NewCmd()
+	cmd := NewSchemaCmd()
 	cmd.SetContext(t.Context())
 	var out bytes.Buffer
 	cmd.SetErr(&out)

@@ -24,17 +24,17 @@ import (
 	"likectl/pkg/progress"
 )
 
-// Options holds the options of `likectl serve`.
-type Options struct {
+// serveOptions holds the options of `likectl serve`.
+type serveOptions struct {
 	*app.Startup
 	// AdoptSecret registers this data folder's secret as the one that all instances must use.
 	AdoptSecret bool
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command { return newCmd(Run) }
+// NewServeCmd returns the command.
+func NewServeCmd() *cobra.Command { return newServeCmd(runServe) }
 
-func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command {
+func newServeCmd(run func(context.Context, io.Writer, serveOptions) error) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run the like service",
@@ -64,7 +64,7 @@ its servers. With a configuration file it uses the backends named there.`,
   likectl serve -c configs/tier3.yaml --roles aggregator --data log-data --admin-listen localhost:0`,
 		Args: cobra.NoArgs,
 	}
-	var o Options
+	var o serveOptions
 	app.UseStartup(cmd, func(s *app.Startup) { o.Startup = s })
 	app.AddServeFlags(cmd)
 	cmd.Flags().Bool("demo", false, "serve a page of like buttons at /demo, on a loopback address only")
@@ -89,9 +89,9 @@ func ignoreSignals() {
 	_ = terminal.Close() // nothing was written
 }
 
-// Run serves requests until ctx ends, and then shuts down gracefully. It writes the startup banner and the log to w.
-// If the log format is JSON, Run prints no banner and also logs the final error, so that all output is JSON.
-func Run(ctx context.Context, w io.Writer, o Options) error {
+// runServe serves requests until ctx ends, and then shuts down gracefully. It writes the startup banner and the log to w.
+// If the log format is JSON, runServe prints no banner and also logs the final error, so that all output is JSON.
+func runServe(ctx context.Context, w io.Writer, o serveOptions) error {
 	log, err := app.Logger(o.Config.Log, w)
 	if err != nil {
 		return err
@@ -102,10 +102,10 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	if o.Implied {
 		log.Warn(embeddedNote(o.Config.Tier))
 	}
-	err = run(ctx, w, o, log)
+	err = serveWithLog(ctx, w, o, log)
 	for errors.Is(err, installation.ErrRulesChanged) && ctx.Err() == nil {
 		log.Info("reopening with the store's rules")
-		err = run(ctx, w, o, log)
+		err = serveWithLog(ctx, w, o, log)
 	}
 	if err != nil && o.Config.Log.Format == "json" {
 		log.Error("likectl has failed", "error", err, "exit_code", cli.CodeOf(err))
@@ -114,7 +114,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	return err
 }
 
-func run(ctx context.Context, w io.Writer, o Options, log *slog.Logger) error {
+func serveWithLog(ctx context.Context, w io.Writer, o serveOptions, log *slog.Logger) error {
 	server, err := app.Start(ctx, demo.Configure(o.Config), log, o.AdoptSecret)
 	if err != nil {
 		return o.ExplainRefusal(ctx, err)
@@ -145,7 +145,7 @@ func embeddedNote(tier int) string {
 }
 
 // folderNotes explains how an embedded store has changed what the user asked for.
-func folderNotes(o Options, served migrate.Side) (notes []string) {
+func folderNotes(o serveOptions, served migrate.Side) (notes []string) {
 	if len(o.FromFolder) > 0 {
 		notes = append(notes, "not configured, and so taken from the data folder: "+strings.Join(o.FromFolder, ", "))
 	}

@@ -47,7 +47,7 @@ func writeConfigs(t *testing.T, dir string) {
 }
 
 func TestTheExamplesRunInOrder(t *testing.T) {
-	all := NewCmd().Example
+	all := NewServeCmd().Example
 	embedded, _, found := strings.Cut(all, "likectl schema up")
 	require.True(t, found)
 	t.Run("embedded", func(t *testing.T) { runExamples(t, t.TempDir(), embedded) })

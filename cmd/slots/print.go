@@ -20,8 +20,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// row is one database in JSON.
-type row struct {
+// slotRow is one database in JSON.
+type slotRow struct {
 	Database int    `json:"database"`
 	Place    string `json:"place"`
 	Slots    string `json:"slots"`
@@ -32,10 +32,10 @@ type row struct {
 	Bytes    *int64 `json:"bytes,omitempty"`
 }
 
-// list is the output of List.
-type list struct {
+// slotList is the output of List.
+type slotList struct {
 	Version   int64         `json:"version"`
-	Databases []row         `json:"databases"`
+	Databases []slotRow     `json:"databases"`
 	Move      *slots.Record `json:"move,omitempty"`
 	// Items says where the items and text ids are.
 	Items string `json:"items"`
@@ -90,8 +90,8 @@ func newest(ctx context.Context, m *slots.Mover) (store.SlotMap, error) {
 	return n, err
 }
 
-// List prints the slots that each database owns.
-func List(ctx context.Context, w io.Writer, open open, o Options) error {
+// listSlots prints the slots that each database owns.
+func listSlots(ctx context.Context, w io.Writer, open moverOpener, o slotsOptions) error {
 	return withMover(ctx, open, o, false, func(m *slots.Mover, names []string) error {
 		now, err := newest(ctx, m)
 		if err != nil {
@@ -101,7 +101,7 @@ func List(ctx context.Context, w io.Writer, open open, o Options) error {
 		if err != nil {
 			return err
 		}
-		l := list{Version: now.Version, Items: itemsState(&layout, now.Home)}
+		l := slotList{Version: now.Version, Items: itemsState(&layout, now.Home)}
 		if l.Move, err = m.Pending(ctx); err != nil {
 			return err
 		}
@@ -113,7 +113,7 @@ func List(ctx context.Context, w io.Writer, open open, o Options) error {
 		}
 		for c, name := range names {
 			of := now.Home.Of(c)
-			r := row{Database: c, Place: name, Slots: of.String(), Number: of.Len()}
+			r := slotRow{Database: c, Place: name, Slots: of.String(), Number: of.Len()}
 			if !o.Fast {
 				size, bytes := s.of(c, &of)
 				r.Counters, r.Edges, r.Bytes = &size.Counters, &size.Edges, &bytes
@@ -124,7 +124,7 @@ func List(ctx context.Context, w io.Writer, open open, o Options) error {
 	})
 }
 
-func printList(w io.Writer, o Options, l list) error {
+func printList(w io.Writer, o slotsOptions, l slotList) error {
 	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(l)
 	}
@@ -170,9 +170,9 @@ type planned struct {
 	Bytes    int64  `json:"bytes"`
 }
 
-// Move moves slots to another database. A dry run only prints the moves. With o.Abort, Move cancels the move in
+// moveSlots moves slots to another database. A dry run only prints the moves. With o.Abort, moveSlots cancels the move in
 // progress instead.
-func Move(ctx context.Context, w, talk io.Writer, open open, o Options) error {
+func moveSlots(ctx context.Context, w, talk io.Writer, open moverOpener, o slotsOptions) error {
 	return withMover(ctx, open, o, !o.DryRun || o.Abort, func(m *slots.Mover, names []string) error {
 		if o.Abort {
 			return abort(ctx, w, m, o)
@@ -215,7 +215,7 @@ var doing = map[slots.Phase]string{
 }
 
 // plan prints the moves that want requires, each with its size. It changes nothing.
-func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, want slots.Want, o Options) error {
+func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, want slots.Want, o slotsOptions) error {
 	moves, err := slots.Plan(now, want, len(m.Databases))
 	if err != nil {
 		return err
@@ -277,7 +277,7 @@ type moved struct {
 	Frozen    string `json:"frozen"`
 }
 
-func printDone(w io.Writer, o Options, done []slots.Report, failed error) error {
+func printDone(w io.Writer, o slotsOptions, done []slots.Report, failed error) error {
 	rows := make([]moved, len(done))
 	for i, r := range done {
 		rows[i] = moved{
@@ -308,7 +308,7 @@ func printDone(w io.Writer, o Options, done []slots.Report, failed error) error 
 	return errors.Join(err, e)
 }
 
-func abort(ctx context.Context, w io.Writer, m *slots.Mover, o Options) error {
+func abort(ctx context.Context, w io.Writer, m *slots.Mover, o slotsOptions) error {
 	items, _, _ := slots.CatalogOf(m.Databases).Newest(ctx) // ignore the error: if a database is down, Abort fails too
 	r, err := m.Abort(ctx)
 	if err != nil {
@@ -337,7 +337,7 @@ type cleaned struct {
 	Rows     int64  `json:"rows"`
 }
 
-func printCleaned(w io.Writer, o Options, names []string, all []slots.Cleaned) error {
+func printCleaned(w io.Writer, o slotsOptions, names []string, all []slots.Cleaned) error {
 	rows := make([]cleaned, len(all))
 	table := make([][]string, 0, 1+len(all))
 	table = append(table, []string{"DATABASE", "PLACE", "NOT ITS SLOTS", "ROWS REMOVED"})

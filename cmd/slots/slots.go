@@ -20,8 +20,8 @@ import (
 	"likectl/pkg/slots"
 )
 
-// Options holds the parsed command line.
-type Options struct {
+// slotsOptions holds the parsed command line.
+type slotsOptions struct {
 	Config config.Config
 	Output cli.Output
 	// Slots holds the slots to move. To is the number or address of the target database.
@@ -37,12 +37,12 @@ type Options struct {
 	MaxFrozen int64
 }
 
-// open is a function that opens the databases, and also the Kafka log if log is true. It returns a Mover, the names
+// moverOpener is a function that opens the databases, and also the Kafka log if log is true. It returns a Mover, the names
 // of the databases, and a function that closes everything.
-type open func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error)
+type moverOpener func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error)
 
 // naming makes open say which databases the command is about to change, and makes the mover print its warnings.
-func naming(cmd *cobra.Command, output cli.Output, open open) open {
+func naming(cmd *cobra.Command, output cli.Output, open moverOpener) moverOpener {
 	return func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error) {
 		m, names, closeAll, err := open(ctx, cfg, log)
 		if err == nil {
@@ -53,8 +53,8 @@ func naming(cmd *cobra.Command, output cli.Output, open open) open {
 	}
 }
 
-// NewCmd returns the command with its subcommands.
-func NewCmd() *cobra.Command {
+// NewSlotsCmd returns the command with its subcommands.
+func NewSlotsCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "slots",
 		Short: "Show and move the slots that assign items to databases, from tier 3 on",
@@ -69,12 +69,12 @@ append new databases at the end.`,
 	}
 	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the databases and the log")
 	cmd.PersistentFlags().String("region", "", "at tier 5: the region to work in")
-	cmd.AddCommand(newListCmd(installation.OpenSlots), newMoveCmd(installation.OpenSlots), newSpreadCmd(installation.OpenSlots), newCleanCmd(installation.OpenSlots))
+	cmd.AddCommand(newSlotsListCmd(installation.OpenSlots), newMoveCmd(installation.OpenSlots), newSpreadCmd(installation.OpenSlots), newCleanCmd(installation.OpenSlots))
 	return cmd
 }
 
-func newListCmd(open open) *cobra.Command {
-	var o Options
+func newSlotsListCmd(open moverOpener) *cobra.Command {
+	var o slotsOptions
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List each database's slots and their size",
@@ -84,7 +84,7 @@ million rows. Nothing is changed.`,
 		Example: "  likectl slots list -c configs/tier3.yaml\n  likectl slots list -c configs/tier3.yaml --fast -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			return List(cmd.Context(), cmd.OutOrStdout(), open, o)
+			return listSlots(cmd.Context(), cmd.OutOrStdout(), open, o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.Fast, "fast", false, "skip counting")
@@ -93,8 +93,8 @@ million rows. Nothing is changed.`,
 	return cmd
 }
 
-func newMoveCmd(open open) *cobra.Command {
-	var o Options
+func newMoveCmd(open moverOpener) *cobra.Command {
+	var o slotsOptions
 	var slotList string
 	cmd := &cobra.Command{
 		Use:   "move",
@@ -139,13 +139,13 @@ The exit code is 4 if the copy differs from the original. The slots then stay wh
 				return cli.Usagef("--slots: %w", err)
 			}
 		}
-		return Move(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), naming(cmd, o.Output, open), o)
+		return moveSlots(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), naming(cmd, o.Output, open), o)
 	}
 	return cmd
 }
 
-func newCleanCmd(open open) *cobra.Command {
-	var o Options
+func newCleanCmd(open moverOpener) *cobra.Command {
+	var o slotsOptions
 	cmd := &cobra.Command{
 		Use:   "clean",
 		Short: "Delete the rows that moves have left behind",
@@ -156,7 +156,7 @@ have the new map yet.`,
 		Example: "  likectl slots clean -c configs/tier3.yaml --dry-run\n  likectl slots clean -c configs/tier3.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			return Clean(cmd.Context(), cmd.OutOrStdout(), naming(cmd, o.Output, open), o)
+			return cleanSlots(cmd.Context(), cmd.OutOrStdout(), naming(cmd, o.Output, open), o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show which slots would be cleaned, delete nothing")
@@ -182,7 +182,7 @@ func target(name string, names []string) (int, error) {
 }
 
 // withMover opens the databases, calls fn, and closes them.
-func withMover(ctx context.Context, open open, o Options, log bool, fn func(m *slots.Mover, names []string) error) (err error) {
+func withMover(ctx context.Context, open moverOpener, o slotsOptions, log bool, fn func(m *slots.Mover, names []string) error) (err error) {
 	m, names, closeAll, err := open(ctx, o.Config, log)
 	if err != nil {
 		return err
@@ -205,8 +205,8 @@ func withExitCode(err error) error {
 	}
 }
 
-// Clean deletes the rows that moves have left in their source databases.
-func Clean(ctx context.Context, w io.Writer, open open, o Options) error {
+// cleanSlots deletes the rows that moves have left in their source databases.
+func cleanSlots(ctx context.Context, w io.Writer, open moverOpener, o slotsOptions) error {
 	return withMover(ctx, open, o, false, func(m *slots.Mover, names []string) error {
 		all, err := m.Clean(ctx, o.DryRun)
 		return errors.Join(err, printCleaned(w, o, names, all))

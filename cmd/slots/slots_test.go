@@ -23,8 +23,8 @@ import (
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
-// stand runs the command on two real databases and an in-memory log without aggregators.
-type stand struct {
+// slotsFixture runs the command on two real databases and an in-memory log without aggregators.
+type slotsFixture struct {
 	dbs  []*postgres.Store
 	dsns []string
 	log  store.Log
@@ -32,9 +32,9 @@ type stand struct {
 	stripes int
 }
 
-func newStand(t *testing.T) *stand {
+func newSlotsFixture(t *testing.T) *slotsFixture {
 	t.Helper()
-	s := &stand{log: storetest.NewMemoryLog(4)}
+	s := &slotsFixture{log: storetest.NewMemoryLog(4)}
 	maps := make([]store.SlotMaps, 0, 2)
 	for range 2 {
 		dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_slots", postgres.SchemaUp)
@@ -47,7 +47,7 @@ func newStand(t *testing.T) *stand {
 	return s
 }
 
-func (s *stand) open(_ context.Context, _ config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error) {
+func (s *slotsFixture) open(_ context.Context, _ config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error) {
 	m := &slots.Mover{First: s.dbs[0], Topic: "likes", Settle: time.Millisecond, Stripes: s.stripes}
 	if log {
 		m.Log = s.log
@@ -59,7 +59,7 @@ func (s *stand) open(_ context.Context, _ config.Config, log bool) (*slots.Mover
 	return m, names, func(context.Context) error { return nil }, nil
 }
 
-func (s *stand) like(t *testing.T, item likes.Item, users ...likes.UserID) {
+func (s *slotsFixture) like(t *testing.T, item likes.Item, users ...likes.UserID) {
 	t.Helper()
 	ws := make([]store.Write, len(users))
 	for i, u := range users {
@@ -70,18 +70,18 @@ func (s *stand) like(t *testing.T, item likes.Item, users ...likes.UserID) {
 
 // TestSlotsAreListedAndMoved also names the target by its address, and checks the report of differences.
 func TestSlotsAreListedAndMoved(t *testing.T) {
-	s := newStand(t)
+	s := newSlotsFixture(t)
 	ctx := t.Context()
 	item := likes.Item{Type: 1, ID: 1} // in slot 149
 	s.like(t, item, 1, 2, 3)
 	s.like(t, likes.Item{Type: 1, ID: 2}, 1) // in slot 103
-	o := Options{Output: cli.JSON, To: s.dbs[1].String(), MaxFrozen: 1_000_000}
+	o := slotsOptions{Output: cli.JSON, To: s.dbs[1].String(), MaxFrozen: 1_000_000}
 	o.Slots[149], o.Slots[150] = true, true
 
-	listed := func() (l list) {
+	listed := func() (l slotList) {
 		t.Helper()
 		var out bytes.Buffer
-		require.NoError(t, List(ctx, &out, s.open, Options{Output: cli.JSON}))
+		require.NoError(t, listSlots(ctx, &out, s.open, slotsOptions{Output: cli.JSON}))
 		require.NoError(t, json.Unmarshal(out.Bytes(), &l))
 		return l
 	}
@@ -94,7 +94,7 @@ func TestSlotsAreListedAndMoved(t *testing.T) {
 
 	o.DryRun = true
 	var out, talk bytes.Buffer
-	require.NoError(t, Move(ctx, &out, &talk, s.open, o))
+	require.NoError(t, moveSlots(ctx, &out, &talk, s.open, o))
 	var plan []planned
 	require.NoError(t, json.Unmarshal(out.Bytes(), &plan))
 	require.Len(t, plan, 1)
@@ -103,7 +103,7 @@ func TestSlotsAreListedAndMoved(t *testing.T) {
 	require.Equal(t, l, listed(), "a dry run changes nothing")
 	out.Reset()
 	s.stripes = 2
-	require.NoError(t, Move(ctx, &out, &talk, s.open, o))
+	require.NoError(t, moveSlots(ctx, &out, &talk, s.open, o))
 	require.Contains(t, out.String(), `"counters":1,"edges":0`, "tier 4 moves no edges")
 	s.stripes = 0
 
@@ -113,19 +113,19 @@ func TestSlotsAreListedAndMoved(t *testing.T) {
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
 	_, err = conn.Exec(ctx, "update counters set count = 7 where item_id = 1")
 	require.NoError(t, err)
-	err = Move(ctx, &out, &talk, s.open, o)
+	err = moveSlots(ctx, &out, &talk, s.open, o)
 	require.Equal(t, cli.Difference, cli.CodeOf(err), "%v", err)
 	require.ErrorContains(t, err, "counters of slot 149")
 	l = listed()
 	require.Equal(t, "0-255", l.Databases[0].Slots)
 	require.NotNil(t, l.Move)
-	require.Equal(t, cli.Failure, cli.CodeOf(Clean(ctx, &out, s.open, Options{})), "a move is under way")
+	require.Equal(t, cli.Failure, cli.CodeOf(cleanSlots(ctx, &out, s.open, slotsOptions{})), "a move is under way")
 
 	_, err = s.dbs[0].Repair(ctx, store.Key{Counter: likes.Likes, Item: item})
 	require.NoError(t, err)
 	out.Reset()
 	o.To = "1"
-	require.NoError(t, Move(ctx, &out, &talk, s.open, o))
+	require.NoError(t, moveSlots(ctx, &out, &talk, s.open, o))
 	var done []moved
 	require.NoError(t, json.Unmarshal(out.Bytes(), &done))
 	require.Len(t, done, 1)
@@ -140,34 +140,34 @@ func TestSlotsAreListedAndMoved(t *testing.T) {
 
 	out.Reset()
 	o.Output = cli.Table
-	require.NoError(t, Move(ctx, &out, &talk, s.open, o))
+	require.NoError(t, moveSlots(ctx, &out, &talk, s.open, o))
 	require.Contains(t, out.String(), "nothing to move")
 	out.Reset()
-	require.NoError(t, Move(ctx, &out, &talk, s.open, Options{Abort: true}))
+	require.NoError(t, moveSlots(ctx, &out, &talk, s.open, slotsOptions{Abort: true}))
 	require.Contains(t, out.String(), "no move is under way")
-	err = Clean(ctx, &out, s.open, Options{Output: cli.Table})
+	err = cleanSlots(ctx, &out, s.open, slotsOptions{Output: cli.Table})
 	require.ErrorIs(t, err, likes.ErrNotYet)
 	require.Equal(t, cli.Failure, cli.CodeOf(err))
 	out.Reset()
-	require.NoError(t, Clean(ctx, &out, s.open, Options{Output: cli.Table, DryRun: true}))
+	require.NoError(t, cleanSlots(ctx, &out, s.open, slotsOptions{Output: cli.Table, DryRun: true}))
 	require.Contains(t, out.String(), "149-150")
 	for _, to := range []string{"2", "-1", "elsewhere"} {
 		o.To = to
-		require.Equal(t, cli.Usage, cli.CodeOf(Move(ctx, &out, &talk, s.open, o)), to)
+		require.Equal(t, cli.Usage, cli.CodeOf(moveSlots(ctx, &out, &talk, s.open, o)), to)
 	}
 }
 
 func TestSpreadItemsFollowTheirSlots(t *testing.T) {
-	s, ctx := newStand(t), t.Context()
+	s, ctx := newSlotsFixture(t), t.Context()
 	item := likes.Item{Type: 1, ID: 1} // in slot 149
 	_, _, err := s.dbs[0].PutItem(ctx, store.ItemChange{Item: item})
 	require.NoError(t, err)
-	run := func(command func(context.Context, io.Writer, io.Writer, open, Options) error, o Options, home int, state string) string {
+	run := func(command func(context.Context, io.Writer, io.Writer, moverOpener, slotsOptions) error, o slotsOptions, home int, state string) string {
 		t.Helper()
 		var out, listed bytes.Buffer
 		o.Slots[149] = true
 		require.NoError(t, command(ctx, &out, io.Discard, s.open, o))
-		require.NoError(t, List(ctx, &listed, s.open, Options{Fast: true}))
+		require.NoError(t, listSlots(ctx, &listed, s.open, slotsOptions{Fast: true}))
 		require.Contains(t, listed.String(), state)
 		for n, db := range s.dbs {
 			has, err := db.Contents(ctx)
@@ -176,15 +176,15 @@ func TestSpreadItemsFollowTheirSlots(t *testing.T) {
 		}
 		return out.String()
 	}
-	run(Move, Options{To: "1"}, 0, inFirst)
-	require.Regexp(t, `149 +0 +1\s+dry run`, run(Spread, Options{DryRun: true}, 0, inFirst))
-	require.JSONEq(t, `{"moves":[{"slots":"149","source":0,"target":1}],"rows":1}`, run(Spread, Options{Output: cli.JSON}, 1, bySlot))
-	run(Move, Options{To: "0"}, 0, bySlot)
-	run(Move, Options{To: "1"}, 1, bySlot)
-	require.Contains(t, run(Spread, Options{Undo: true}, 0, inFirst), inFirst)
+	run(moveSlots, slotsOptions{To: "1"}, 0, inFirst)
+	require.Regexp(t, `149 +0 +1\s+dry run`, run(spreadSlots, slotsOptions{DryRun: true}, 0, inFirst))
+	require.JSONEq(t, `{"moves":[{"slots":"149","source":0,"target":1}],"rows":1}`, run(spreadSlots, slotsOptions{Output: cli.JSON}, 1, bySlot))
+	run(moveSlots, slotsOptions{To: "0"}, 0, bySlot)
+	run(moveSlots, slotsOptions{To: "1"}, 1, bySlot)
+	require.Contains(t, run(spreadSlots, slotsOptions{Undo: true}, 0, inFirst), inFirst)
 
 	require.NoError(t, s.dbs[0].Tables().SetNote(ctx, "profile", `{"tier":5,"regions":["us","eu"]}`))
-	err = Spread(ctx, io.Discard, io.Discard, s.open, Options{})
+	err = spreadSlots(ctx, io.Discard, io.Discard, s.open, slotsOptions{})
 	require.ErrorContains(t, err, "tier 5")
 	require.Equal(t, cli.Usage, cli.CodeOf(err))
 }

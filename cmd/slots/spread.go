@@ -20,8 +20,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-func newSpreadCmd(open open) *cobra.Command {
-	var o Options
+func newSpreadCmd(open moverOpener) *cobra.Command {
+	var o slotsOptions
 	cmd := &cobra.Command{
 		Use:   "spread",
 		Short: "Divide items and text ids among the databases while the service runs",
@@ -35,7 +35,7 @@ back with --undo. At tier 5 it changes the region that --region names.`,
   likectl slots spread -c configs/tier4.yaml --undo`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return Spread(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), naming(cmd, o.Output, open), o)
+			return spreadSlots(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), naming(cmd, o.Output, open), o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.Undo, "undo", false, "move them back to the first database")
@@ -52,9 +52,9 @@ type itemMove struct {
 	Target int    `json:"target"`
 }
 
-// Spread moves items and text ids to the databases that own their slots. With o.Undo, it moves them back to the
+// spreadSlots moves items and text ids to the databases that own their slots. With o.Undo, it moves them back to the
 // first database. A dry run only prints the moves.
-func Spread(ctx context.Context, w, talk io.Writer, open open, o Options) error {
+func spreadSlots(ctx context.Context, w, talk io.Writer, open moverOpener, o slotsOptions) error {
 	return withMover(ctx, open, o, false, func(m *slots.Mover, _ []string) error {
 		want, err := newest(ctx, m)
 		if err != nil {

@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/spool"
 )
 
-// status is the spool's state in JSON.
-type status struct {
+// spoolStatus is the spool's state in JSON.
+type spoolStatus struct {
 	Spool    string `json:"spool"`
 	Entries  int    `json:"entries"`
 	Rejected int    `json:"rejected"`
@@ -25,12 +25,12 @@ type status struct {
 	AgeSeconds float64 `json:"age_seconds"`
 }
 
-func printStatus(w io.Writer, o Options, st spool.Status) error {
-	s := status{Spool: spool.PathIn(o.Data), Entries: st.Entries, Rejected: st.Rejected, Bytes: st.Bytes}
+func printSpool(w io.Writer, o spoolOptions, st spool.Status) error {
+	s := spoolStatus{Spool: spool.PathIn(o.Data), Entries: st.Entries, Rejected: st.Rejected, Bytes: st.Bytes}
 	var age time.Duration
 	if st.Entries > 0 {
 		age = max(0, time.Since(st.Oldest)).Round(time.Millisecond)
-		s.Oldest, s.Newest, s.AgeSeconds = stamp(st.Oldest), stamp(st.Newest), age.Seconds()
+		s.Oldest, s.Newest, s.AgeSeconds = spoolTime(st.Oldest), spoolTime(st.Newest), age.Seconds()
 	}
 	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(s)
@@ -47,8 +47,8 @@ func printStatus(w io.Writer, o Options, st spool.Status) error {
 	return cli.PrintTable(w, rows)
 }
 
-// row is one spooled operation in the output. Ids are strings, as in the API.
-type row struct {
+// spoolRow is one spooled operation in the output. Ids are strings, as in the API.
+type spoolRow struct {
 	ID         int64  `json:"id"`
 	SpooledAt  string `json:"spooled_at"`
 	Op         string `json:"op,omitempty"`
@@ -63,8 +63,8 @@ type row struct {
 	Reason     string `json:"reason,omitempty"`
 }
 
-func newRow(e spool.Entry, types likes.ItemTypes) row {
-	r := row{ID: e.ID, SpooledAt: stamp(e.At)}
+func newRow(e spool.Entry, types likes.ItemTypes) spoolRow {
+	r := spoolRow{ID: e.ID, SpooledAt: spoolTime(e.At)}
 	if e.Err != nil {
 		r.Damage = e.Err.Error()
 		return r
@@ -84,7 +84,7 @@ func newRow(e spool.Entry, types likes.ItemTypes) row {
 	return r
 }
 
-func printRows(w io.Writer, o Options, rows []row, reasons bool) error {
+func printRows(w io.Writer, o spoolOptions, rows []spoolRow, reasons bool) error {
 	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(rows)
 	}
@@ -118,4 +118,4 @@ func orDash(s string) string {
 	return s
 }
 
-func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+func spoolTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

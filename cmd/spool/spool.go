@@ -16,11 +16,11 @@ import (
 	"likectl/pkg/spool"
 )
 
-// maxLimit limits the page size, since a page is held in memory.
-const maxLimit = 100_000
+// maxSpooled limits the page size, since a page is held in memory.
+const maxSpooled = 100_000
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// spoolOptions are the parsed flags and arguments.
+type spoolOptions struct {
 	// Data is the data folder that the spool is in.
 	Data   string
 	Types  likes.ItemTypes
@@ -30,8 +30,8 @@ type Options struct {
 	Limit int
 }
 
-// NewCmd returns the command with its subcommands.
-func NewCmd() *cobra.Command {
+// NewSpoolCmd returns the command with its subcommands.
+func NewSpoolCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "spool",
 		Short: "Inspect writes that were accepted during an outage",
@@ -47,15 +47,15 @@ marked as rejected. It takes space in the spool until likectl spool discard dele
 	app.UseConfig(cmd, &cfg, nil)
 	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for its data folder and item types")
 	cmd.PersistentFlags().String("data", config.Default().Data, "data folder that contains the spool")
-	sub := func(use, short, example string, list bool, run func(context.Context, io.Writer, Options) error) {
-		var o Options
+	sub := func(use, short, example string, list bool, run func(context.Context, io.Writer, spoolOptions) error) {
+		var o spoolOptions
 		c := &cobra.Command{
 			Use: use, Short: short, Example: example, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error {
 				o.Data = cfg.Data
 				o.Types, _ = cfg.ItemTypes() // the configuration has already been validated
-				if list && (o.After < 0 || o.Limit < 1 || o.Limit > maxLimit) {
-					return cli.Usagef("--after is %d and --limit %d, want at least 0, and 1 to %d", o.After, o.Limit, maxLimit)
+				if list && (o.After < 0 || o.Limit < 1 || o.Limit > maxSpooled) {
+					return cli.Usagef("--after is %d and --limit %d, want at least 0, and 1 to %d", o.After, o.Limit, maxSpooled)
 				}
 				return run(cmd.Context(), cmd.OutOrStdout(), o)
 			},
@@ -68,34 +68,34 @@ marked as rejected. It takes space in the spool until likectl spool discard dele
 		cmd.AddCommand(c)
 	}
 	sub("status", "Print the number and age of waiting and rejected operations",
-		"  likectl spool status --data likectl-data\n  likectl spool status -c configs/tier1.yaml -o json", false, Status)
+		"  likectl spool status --data likectl-data\n  likectl spool status -c configs/tier1.yaml -o json", false, showSpool)
 	sub("list", "List waiting operations, oldest first",
-		"  likectl spool list --limit 20", true, List)
+		"  likectl spool list --limit 20", true, listSpooled)
 	sub("rejected", "List rejected operations, with the reason",
-		"  likectl spool rejected -o json", true, ListRejected)
+		"  likectl spool rejected -o json", true, listRejected)
 	cmd.AddCommand(newDiscardCmd())
 	return cmd
 }
 
-// Status prints the spool's state.
-func Status(ctx context.Context, w io.Writer, o Options) error {
+// showSpool prints the spool's state.
+func showSpool(ctx context.Context, w io.Writer, o spoolOptions) error {
 	return withView(ctx, o, func(v *spool.View) error {
 		st, err := v.Status(ctx)
 		if err != nil {
 			return err
 		}
-		return printStatus(w, o, st)
+		return printSpool(w, o, st)
 	})
 }
 
-// List prints a page of waiting operations.
-func List(ctx context.Context, w io.Writer, o Options) error {
+// listSpooled prints a page of waiting operations.
+func listSpooled(ctx context.Context, w io.Writer, o spoolOptions) error {
 	return withView(ctx, o, func(v *spool.View) error {
 		all, err := v.Entries(ctx, o.After, o.Limit)
 		if err != nil {
 			return err
 		}
-		rows := make([]row, len(all))
+		rows := make([]spoolRow, len(all))
 		for i, e := range all {
 			rows[i] = newRow(e, o.Types)
 		}
@@ -103,24 +103,24 @@ func List(ctx context.Context, w io.Writer, o Options) error {
 	})
 }
 
-// ListRejected prints a page of rejected operations.
-func ListRejected(ctx context.Context, w io.Writer, o Options) error {
+// listRejected prints a page of rejected operations.
+func listRejected(ctx context.Context, w io.Writer, o spoolOptions) error {
 	return withView(ctx, o, func(v *spool.View) error {
 		all, err := v.Rejected(ctx, o.After, o.Limit)
 		if err != nil {
 			return err
 		}
-		rows := make([]row, len(all))
+		rows := make([]spoolRow, len(all))
 		for i, r := range all {
 			rows[i] = newRow(r.Entry, o.Types)
-			rows[i].RejectedAt, rows[i].Reason = stamp(r.RejectedAt), r.Reason
+			rows[i].RejectedAt, rows[i].Reason = spoolTime(r.RejectedAt), r.Reason
 		}
 		return printRows(w, o, rows, true)
 	})
 }
 
 // withView opens the spool read-only, calls fn, and closes the spool.
-func withView(ctx context.Context, o Options, fn func(*spool.View) error) (err error) {
+func withView(ctx context.Context, o spoolOptions, fn func(*spool.View) error) (err error) {
 	v, err := spool.OpenView(ctx, spool.PathIn(o.Data))
 	if err != nil {
 		return err

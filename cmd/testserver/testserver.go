@@ -36,8 +36,8 @@ type report struct {
 	Audience string `json:"audience"`
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
+// NewTestServerCmd returns the command.
+func NewTestServerCmd() *cobra.Command {
 	var o options
 	cmd := &cobra.Command{
 		Use:   "test-server",
@@ -69,7 +69,7 @@ closes. docs/test-your-app.md shows how to start it from Go and Node.js.`,
 		ctx, stop := context.WithCancel(cmd.Context())
 		defer stop()
 		go stopWithPipe(os.Stdin, cmd.ErrOrStderr(), stop)
-		return run(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+		return runTestServer(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
 	return cmd
 }
@@ -86,7 +86,7 @@ func stopWithPipe(in *os.File, log io.Writer, stop func()) {
 	stop()
 }
 
-func run(ctx context.Context, out, logTo io.Writer, o options) (err error) {
+func runTestServer(ctx context.Context, out, logTo io.Writer, o options) (err error) {
 	folder, err := os.MkdirTemp("", "likectl-test-")
 	if err != nil {
 		return err

@@ -25,8 +25,8 @@ var overview = [][]string{
 	{"5", "tier 4 in each of several active regions", "as at tier 3, plus the delay between regions", "get 202 and wait in Kafka", "you must survive the loss of a region"},
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command {
+// NewTiersCmd returns the command.
+func NewTiersCmd() *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "tiers [TIER]",

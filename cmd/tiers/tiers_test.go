@@ -24,7 +24,7 @@ func TestTheOverviewIsTheReadmesTable(t *testing.T) {
 func TestTheOutputFitsAScreen(t *testing.T) {
 	for tier, height := range map[string]int{"": 24, "1": 24, "2": 24, "3": 24, "4": 30, "5": 40} {
 		var out strings.Builder
-		cmd := NewCmd()
+		cmd := NewTiersCmd()
 		cmd.SetOut(&out)
 		cmd.SetArgs(append([]string{}, strings.Fields(tier)...))
 		require.NoError(t, cmd.Execute())

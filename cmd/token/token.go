@@ -22,8 +22,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// tokenOptions are the parsed flags and arguments.
+type tokenOptions struct {
 	User likes.UserID
 	// Name is the user's text id. If it is set, User is ignored.
 	Name  string
@@ -47,10 +47,10 @@ type flags struct {
 	create      bool
 }
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command { return newCmd(Run) }
+// NewTokenCmd returns the command.
+func NewTokenCmd() *cobra.Command { return newTokenCmd(runToken) }
 
-func newCmd(run func(io.Writer, Options) error) *cobra.Command {
+func newTokenCmd(run func(io.Writer, tokenOptions) error) *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
 		Use:   "token {--user ID | --scope service|admin}",
@@ -93,22 +93,22 @@ until it expires. The only way to revoke it is to replace the secret.`,
 }
 
 // options parses the flags.
-func (f *flags) options(ctx context.Context, given func(string) bool) (Options, error) {
+func (f *flags) options(ctx context.Context, given func(string) bool) (tokenOptions, error) {
 	scope, err := auth.ParseScope(f.scope)
 	if err != nil {
-		return Options{}, cli.Usagef("--scope: %w", err)
+		return tokenOptions{}, cli.Usagef("--scope: %w", err)
 	}
 	if !given("user") {
 		if scope == auth.User {
-			return Options{}, cli.Usagef("--user is missing: give the id of the token's user")
+			return tokenOptions{}, cli.Usagef("--user is missing: give the id of the token's user")
 		}
 		f.user = defaultSubject
 	}
 	if most := cli.Days(auth.MaxTTL); f.ttl < cli.Days(time.Second) || f.ttl > most {
-		return Options{}, cli.Usagef("--ttl: %v, want 1s to %v", &f.ttl, &most)
+		return tokenOptions{}, cli.Usagef("--ttl: %v, want 1s to %v", &f.ttl, &most)
 	}
 	cfg := f.config
-	o := Options{Scope: scope, TTL: time.Duration(f.ttl), Data: cfg.Data, Create: f.create, Auth: serversAuth(cfg)}
+	o := tokenOptions{Scope: scope, TTL: time.Duration(f.ttl), Data: cfg.Data, Create: f.create, Auth: serversAuth(cfg)}
 	user, err := likes.ParseID(f.user)
 	if o.User = likes.UserID(user); cfg.IDs.Text().Users || err != nil && installation.HasTextUsers(ctx, cfg) {
 		o.Name, err = f.user, ids.Check(f.user)
@@ -116,7 +116,7 @@ func (f *flags) options(ctx context.Context, given func(string) bool) (Options, 
 		err = fmt.Errorf("%w; for text ids, give the server's file with -c or set LIKECTL_IDS_USERS=text", err)
 	}
 	if err != nil {
-		return Options{}, cli.Usagef("--user: %w", err)
+		return tokenOptions{}, cli.Usagef("--user: %w", err)
 	}
 	return o, nil
 }
@@ -137,8 +137,8 @@ func serversAuth(cfg config.Config) config.Auth {
 	return own
 }
 
-// Run prints a token and a line break to w.
-func Run(w io.Writer, o Options) error {
+// runToken prints a token and a line break to w.
+func runToken(w io.Writer, o tokenOptions) error {
 	secret, err := loadSecret(o)
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func Run(w io.Writer, o Options) error {
 	return err
 }
 
-func loadSecret(o Options) ([]byte, error) {
+func loadSecret(o tokenOptions) ([]byte, error) {
 	if err := identity.CheckSecret(o.Data); err != nil {
 		return nil, err
 	}

@@ -17,10 +17,10 @@ import (
 	"likectl/pkg/datadir"
 )
 
-// run executes the command and returns what it printed.
-func run(args ...string) (string, error) {
+// executeToken executes the command and returns what it printed.
+func executeToken(args ...string) (string, error) {
 	var out bytes.Buffer
-	cmd := NewCmd()
+	cmd := NewTokenCmd()
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetArgs(args)
 	cmd.SetOut(&out)
@@ -31,11 +31,11 @@ func run(args ...string) (string, error) {
 
 func TestToken_PrintsOneThatTheServerAccepts(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data") // not there yet
-	_, err := run("--user", "42", "--data", dir)
+	_, err := executeToken("--user", "42", "--data", dir)
 	require.ErrorContains(t, err, "no secret in "+dir)
 	require.ErrorContains(t, err, "--create")
 	require.NoDirExists(t, dir)
-	out, err := run("--user", "42", "--scope", "service", "--ttl", "1h", "--data", dir, "--create")
+	out, err := executeToken("--user", "42", "--scope", "service", "--ttl", "1h", "--data", dir, "--create")
 	require.NoError(t, err)
 	token, found := strings.CutSuffix(out, "\n")
 	require.True(t, found)
@@ -57,7 +57,7 @@ func TestToken_AServiceOrAdminNeedsNoUser(t *testing.T) {
 	server, err := auth.New(auth.Default(secret))
 	require.NoError(t, err)
 	for _, scope := range []auth.Scope{auth.Service, auth.Admin} {
-		out, err := run("--scope", scope.String(), "--data", dir)
+		out, err := executeToken("--scope", scope.String(), "--data", dir)
 		require.NoError(t, err)
 		id, err := server.Verify(strings.TrimSpace(out))
 		require.NoError(t, err)
@@ -70,7 +70,7 @@ func TestToken_WhileAServerHoldsTheFolder(t *testing.T) {
 	held, err := datadir.Open(dir)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, held.Close()) }()
-	out, err := run("--user", "1", "--data", dir)
+	out, err := executeToken("--user", "1", "--data", dir)
 	require.NoError(t, err)
 	server, err := auth.New(auth.Default(held.Secret()))
 	require.NoError(t, err)
@@ -83,7 +83,7 @@ func TestToken_TakesIssuerAndFolderFromTheFile(t *testing.T) {
 	file := filepath.Join(dir, "tier1.yaml")
 	data := filepath.Join(dir, "data")
 	require.NoError(t, os.WriteFile(file, []byte("data: "+data+"\nauth:\n  issuer: shop\n  audience: likes\n"), 0o600))
-	out, err := run("--user", "1", "-c", file, "--create")
+	out, err := executeToken("--user", "1", "-c", file, "--create")
 	require.NoError(t, err)
 	secret, err := datadir.Secret(data)
 	require.NoError(t, err)
@@ -116,7 +116,7 @@ func TestToken_BadValuesAreUsageErrorsThatNameTheFlag(t *testing.T) {
 		{"--ttl", []string{"--user", "1", "--ttl", "-1h"}},
 		{"--ttl", []string{"--user", "1", "--ttl", "999999h"}},
 	} {
-		_, err := run(append(c.args, "--data", dir)...)
+		_, err := executeToken(append(c.args, "--data", dir)...)
 		require.Equal(t, cli.Usage, cli.CodeOf(err), "%v: %v", c.args, err)
 		require.ErrorContains(t, err, c.flag, "%v", c.args)
 	}
@@ -126,14 +126,14 @@ func TestToken_BadValuesAreUsageErrorsThatNameTheFlag(t *testing.T) {
 
 // The examples of the help text are parsed as a shell would.
 func TestToken_ExamplesParse(t *testing.T) {
-	var got []Options
-	for line := range strings.Lines(NewCmd().Example) {
+	var got []tokenOptions
+	for line := range strings.Lines(NewTokenCmd().Example) {
 		_, args, ok := strings.Cut(line, "likectl token ")
 		if !ok {
 			continue
 		}
 		args, _, _ = strings.Cut(args, ")")
-		cmd := newCmd(func(_ io.Writer, o Options) error {
+		cmd := newTokenCmd(func(_ io.Writer, o tokenOptions) error {
 			got = append(got, o)
 			return nil
 		})
@@ -141,7 +141,7 @@ func TestToken_ExamplesParse(t *testing.T) {
 		require.NoError(t, cmd.Execute(), line)
 	}
 	d := config.Default()
-	require.Equal(t, []Options{
+	require.Equal(t, []tokenOptions{
 		{User: 42, Scope: auth.User, TTL: 24 * time.Hour, Data: d.Data, Auth: d.Auth},
 		{User: 1, Scope: auth.Service, TTL: 720 * time.Hour, Data: d.Data, Auth: d.Auth},
 		{User: 42, Scope: auth.User, TTL: 24 * time.Hour, Data: d.Data, Auth: d.Auth},

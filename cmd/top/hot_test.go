@@ -64,9 +64,9 @@ func TestHotItemsOfARunningServer(t *testing.T) {
 	cfg := start(t)
 	likeMany(t, cfg, "77", 300)
 	likeMany(t, cfg, "9223372036854775807", 10)
-	o := Options{Target: app.Target{Admin: "http://" + cfg.AdminListen, Config: cfg}, Once: true, Interval: minInterval, Output: cli.JSON}
+	o := topOptions{Target: app.Target{Admin: "http://" + cfg.AdminListen, Config: cfg}, Once: true, Interval: minInterval, Output: cli.JSON}
 	var out bytes.Buffer
-	require.NoError(t, Run(t.Context(), &out, o))
+	require.NoError(t, runTop(t.Context(), &out, o))
 	var v view
 	require.NoError(t, json.Unmarshal(out.Bytes(), &v), out.String())
 	require.Empty(t, v.HotError)
@@ -79,17 +79,17 @@ func TestHotItemsOfARunningServer(t *testing.T) {
 
 	out.Reset()
 	o.Output = cli.Table
-	require.NoError(t, Run(t.Context(), &out, o))
+	require.NoError(t, runTop(t.Context(), &out, o))
 	require.Regexp(t, `(?s)LIKES/S.*\n +[0-9.]+  likes  reel:77\n +[0-9.]+  likes  reel:9223372036854775807\n$`, out.String())
 	require.NotContains(t, out.String(), "less")
 	o.Terminal = true
 	out.Reset()
-	require.NoError(t, Run(t.Context(), &out, o))
+	require.NoError(t, runTop(t.Context(), &out, o))
 	require.Contains(t, out.String(), "reel:77")
 
 	o.Config.Data = t.TempDir()
 	out.Reset()
-	require.NoError(t, Run(t.Context(), &out, o))
+	require.NoError(t, runTop(t.Context(), &out, o))
 	require.Contains(t, out.String(), "hot items: not shown: no secret in")
 	require.NotContains(t, out.String(), "reel:77")
 }

@@ -20,8 +20,8 @@ import (
 	"likectl/pkg/scrape"
 )
 
-// Options are the parsed flags and arguments.
-type Options struct {
+// topOptions are the parsed flags and arguments.
+type topOptions struct {
 	app.Target
 	Interval time.Duration
 	// Once makes the command exit after one interval.
@@ -34,11 +34,11 @@ type Options struct {
 // Limits on --interval. Each scrape costs the server a few milliseconds.
 const minInterval, maxInterval = 100 * time.Millisecond, time.Hour
 
-// NewCmd returns the command.
-func NewCmd() *cobra.Command { return newCmd(Run) }
+// NewTopCmd returns the command.
+func NewTopCmd() *cobra.Command { return newTopCmd(runTop) }
 
-func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command {
-	var o Options
+func newTopCmd(run func(context.Context, io.Writer, topOptions) error) *cobra.Command {
+	var o topOptions
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Watch a running server: rates, latencies, batches, queue, mode",
@@ -84,9 +84,9 @@ Latencies are interpolated from histogram buckets, up to a maximum of 5 s.`,
 	return cmd
 }
 
-// Run prints the server's metrics once per interval until ctx ends. It returns an error if the first request for the
-// metrics fails. If a later request fails, Run prints the error and continues, unless o.Once is set.
-func Run(ctx context.Context, w io.Writer, o Options) error {
+// runTop prints the server's metrics once per interval until ctx ends. It returns an error if the first request for the
+// metrics fails. If a later request fails, runTop prints the error and continues, unless o.Once is set.
+func runTop(ctx context.Context, w io.Writer, o topOptions) error {
 	client := scrape.NewClient(o.Admin)
 	defer client.Close()
 	previous, err := client.Read(ctx)
@@ -94,7 +94,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 		return fmt.Errorf("nothing to show: %w; name the server's admin listener with --admin", err)
 	}
 
-	p := printer{w: w, o: o}
+	p := topPrinter{w: w, o: o}
 	tick := time.NewTicker(o.Interval)
 	defer tick.Stop()
 	for {
@@ -129,10 +129,10 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	}
 }
 
-// printer writes the metrics of each interval as JSON, as a full screen, or as one line of a table.
-type printer struct {
+// topPrinter writes the metrics of each interval as JSON, as a full screen, or as one line of a table.
+type topPrinter struct {
 	w io.Writer
-	o Options
+	o topOptions
 	n int // number of lines printed, used to repeat the header
 }
 
@@ -142,13 +142,13 @@ const (
 	// redraw is the escape sequence that moves the cursor to the upper left corner and clears the screen (CUP and ED
 	// in ECMA-48).
 	redraw = "\x1b[H\x1b[J"
-	row    = "%-8s %9s %9s %9s %8s %8s %9s %8s %8s %7s %9s %9s %7s %8s %8s %6s %4s  %s\n"
+	topRow = "%-8s %9s %9s %9s %8s %8s %9s %8s %8s %7s %9s %9s %7s %8s %8s %6s %4s  %s\n"
 )
 
 // hot reports whether the output includes hot items. They are omitted from the table that has one line per interval.
-func (p *printer) hot() bool { return p.o.Output == cli.JSON || p.o.Terminal || p.o.Once }
+func (p *topPrinter) hot() bool { return p.o.Output == cli.JSON || p.o.Terminal || p.o.Once }
 
-func (p *printer) view(v view) error {
+func (p *topPrinter) view(v view) error {
 	switch {
 	case p.o.Output == cli.JSON:
 		return json.NewEncoder(p.w).Encode(v)
@@ -163,16 +163,16 @@ func (p *printer) view(v view) error {
 	return err
 }
 
-func (p *printer) line(v scrape.View) error {
+func (p *topPrinter) line(v scrape.View) error {
 	if p.n%headerEvery == 0 {
-		_, err := fmt.Fprintf(p.w, row, "TIME", "LIKES/S", "REPLAYS/S", "WRITES/S", "P50 ms", "P99 ms", "READS/S", "P50 ms", "P99 ms",
+		_, err := fmt.Fprintf(p.w, topRow, "TIME", "LIKES/S", "REPLAYS/S", "WRITES/S", "P50 ms", "P99 ms", "READS/S", "P50 ms", "P99 ms",
 			"ERR/S", "REFUSED/S", "COMMITS/S", "BATCH", "QUEUED", "SPOOLED", "LAG", "MODE", "AWAY")
 		if err != nil {
 			return err
 		}
 	}
 	p.n++
-	_, err := fmt.Fprintf(p.w, row, v.At.Format(time.TimeOnly), rate(v.Likes), rate(v.Replays),
+	_, err := fmt.Fprintf(p.w, topRow, v.At.Format(time.TimeOnly), rate(v.Likes), rate(v.Replays),
 		rate(v.Writes), optional(v.WriteLatency.P50), optional(v.WriteLatency.P99),
 		rate(v.Reads), optional(v.ReadLatency.P50), optional(v.ReadLatency.P99),
 		rate(v.Errors), rate(v.Refused), rate(v.Commits), optional(v.Batch),
@@ -181,7 +181,7 @@ func (p *printer) line(v scrape.View) error {
 }
 
 // printError reports that the server is not responding.
-func (p *printer) printError(err error) error {
+func (p *topPrinter) printError(err error) error {
 	if p.o.Output == cli.JSON {
 		return json.NewEncoder(p.w).Encode(map[string]any{"at": time.Now().UTC(), "error": err.Error()})
 	}

@@ -33,7 +33,7 @@ func (u *until) Write(p []byte) (int, error) {
 	return u.text.Write(p)
 }
 
-func serve(t *testing.T) *httptest.Server {
+func serveMetrics(t *testing.T) *httptest.Server {
 	t.Helper()
 	m := telemetry.New()
 	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return 7 })
@@ -51,26 +51,26 @@ func serve(t *testing.T) *httptest.Server {
 }
 
 // watch runs until n writes were made, which ends it as Ctrl-C does.
-func watch(t *testing.T, n int, o Options) string {
+func watch(t *testing.T, n int, o topOptions) string {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	w := &until{n: n, end: cancel}
 	o.Interval = minInterval
-	require.NoError(t, Run(ctx, w, o))
+	require.NoError(t, runTop(ctx, w, o))
 	return w.text.String()
 }
 
 func TestATerminalIsRedrawnAndAPipeGetsLines(t *testing.T) {
-	s := serve(t)
-	screens := watch(t, 2, Options{Target: app.Target{Admin: s.URL}, Terminal: true, Output: cli.Table})
+	s := serveMetrics(t)
+	screens := watch(t, 2, topOptions{Target: app.Target{Admin: s.URL}, Terminal: true, Output: cli.Table})
 	require.Equal(t, 2, strings.Count(screens, redraw))
 	require.Regexp(t, `queued +7 +operations waiting`, screens)
 	require.Regexp(t, `lag +0 +unapplied log records`, screens)
 	require.Regexp(t, `mode +2 +away: primary,redis\n`, screens)
 	require.Regexp(t, `spooled +5 +operations accepted`, screens)
 
-	lines := strings.Split(strings.TrimSpace(watch(t, 4, Options{Target: app.Target{Admin: s.URL}, Output: cli.Table})), "\n")
+	lines := strings.Split(strings.TrimSpace(watch(t, 4, topOptions{Target: app.Target{Admin: s.URL}, Output: cli.Table})), "\n")
 	require.Len(t, lines, 4)
 	require.Contains(t, lines[0], "LIKES/S")
 	require.Regexp(t, `QUEUED +SPOOLED +LAG +MODE +AWAY$`, lines[0])
@@ -80,12 +80,12 @@ func TestATerminalIsRedrawnAndAPipeGetsLines(t *testing.T) {
 		require.Len(t, strings.Fields(strings.ReplaceAll(line, " ms", "")), 18)
 		require.NotContains(t, line, "\x1b")
 	}
-	require.Equal(t, 2, strings.Count(watch(t, 2, Options{Target: app.Target{Admin: s.URL}, Terminal: true, Output: cli.JSON}), `"queued":7`))
-	require.Contains(t, watch(t, 1, Options{Target: app.Target{Admin: s.URL}, Output: cli.JSON}), `"spooled":5`)
+	require.Equal(t, 2, strings.Count(watch(t, 2, topOptions{Target: app.Target{Admin: s.URL}, Terminal: true, Output: cli.JSON}), `"queued":7`))
+	require.Contains(t, watch(t, 1, topOptions{Target: app.Target{Admin: s.URL}, Output: cli.JSON}), `"spooled":5`)
 }
 
 func TestAServerThatGoesAwayIsShown(t *testing.T) {
-	s := serve(t)
+	s := serveMetrics(t)
 	for _, output := range []cli.Output{cli.Table, cli.JSON} {
 		answers := 0
 		down := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -95,25 +95,25 @@ func TestAServerThatGoesAwayIsShown(t *testing.T) {
 			}
 			s.Config.Handler.ServeHTTP(w, r)
 		}))
-		require.Contains(t, watch(t, 1, Options{Target: app.Target{Admin: down.URL}, Output: output}), "502")
+		require.Contains(t, watch(t, 1, topOptions{Target: app.Target{Admin: down.URL}, Output: output}), "502")
 		down.Close()
-		err := Run(t.Context(), io.Discard, Options{Target: app.Target{Admin: down.URL}, Interval: minInterval, Output: output})
+		err := runTop(t.Context(), io.Discard, topOptions{Target: app.Target{Admin: down.URL}, Interval: minInterval, Output: output})
 		require.ErrorContains(t, err, "nothing to show")
 	}
 }
 
 func TestAFullPipeEndsIt(t *testing.T) {
-	s := serve(t)
+	s := serveMetrics(t)
 	r, w := io.Pipe()
 	require.NoError(t, r.CloseWithError(errors.New("gone")))
-	err := Run(t.Context(), w, Options{Target: app.Target{Admin: s.URL}, Interval: minInterval, Output: cli.Table})
+	err := runTop(t.Context(), w, topOptions{Target: app.Target{Admin: s.URL}, Interval: minInterval, Output: cli.Table})
 	require.ErrorContains(t, err, "gone")
 }
 
-func TestExamplesParse(t *testing.T) {
-	for line := range strings.Lines(NewCmd().Example) {
+func TestTopExamplesParse(t *testing.T) {
+	for line := range strings.Lines(NewTopCmd().Example) {
 		_, command, _ := strings.Cut(line, "likectl top")
-		cmd := newCmd(func(context.Context, io.Writer, Options) error { return nil })
+		cmd := newTopCmd(func(context.Context, io.Writer, topOptions) error { return nil })
 		cmd.SetArgs(strings.Fields(command))
 		require.NoError(t, cmd.Execute(), line)
 	}

@@ -117,7 +117,7 @@ func SameTypes(backup, other map[string]likes.ItemType, where string) error {
 // succeeded. The store stays out of service until the restore is complete. An interrupted Restore can be repeated.
 func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress) error {
 	p.total.Store(s.Rows)
-	var key userhash.Key
+	var key userhash.UserHashKey
 	if _, err := hex.Decode(key[:], []byte(s.Header.HashKey)); err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 	return t.Databases[0].SetNote(ctx, tables.Closed, "")
 }
 
-func (t Target) begin(ctx context.Context, s Summary, key userhash.Key) error {
+func (t Target) begin(ctx context.Context, s Summary, key userhash.UserHashKey) error {
 	if err := t.Databases[0].SetNote(ctx, tables.Closed, unfinished(s)); err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (t Target) begin(ctx context.Context, s Summary, key userhash.Key) error {
 			return err
 		}
 	}
-	if err := t.Databases[0].SetNote(ctx, identity.Note, s.Header.Identity); err != nil {
+	if err := t.Databases[0].SetNote(ctx, identity.IdentityNote, s.Header.Identity); err != nil {
 		return err
 	}
 	return t.ItemTypes.RegisterItemTypes(ctx, s.Header.ItemTypes)

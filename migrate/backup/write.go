@@ -106,7 +106,7 @@ func (s Source) header(ctx context.Context) (Header, error) {
 			}
 		}
 	}
-	renewed, err := s.Databases[0].Note(ctx, identity.Note)
+	renewed, err := s.Databases[0].Note(ctx, identity.IdentityNote)
 	if err != nil {
 		return h, err
 	}

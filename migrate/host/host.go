@@ -78,7 +78,7 @@ func (h *Host) Describe() migrate.Member {
 // Follow implements [migrate.Host].
 func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	h.Serving().Tier.SetMigration(&r)
-	wanted := sides.Open(h.Config, &r)
+	wanted := sides.OpenSides(h.Config, &r)
 	h.closeUnwanted(ctx, wanted)
 	serving, err := h.open(ctx, &r, wanted[0])
 	if err != nil {

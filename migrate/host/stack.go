@@ -22,7 +22,7 @@ import (
 // Stack is a tier together with its HTTP handlers. A host normally has one stack, and two during a migration.
 type Stack struct {
 	Tier   *installation.Tier
-	Ladder *ladder.Ladder
+	Ladder *ladder.Monitor
 	Health *httpapi.Health
 	Feed   *changes.Feed
 	// The [Server] sets the next four fields. API and Visibility stay nil in an instance without the API role.

@@ -17,17 +17,17 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// WriteCatalog implements [bulk.Writer]. At tier 5 it writes to the
+// WriteCatalog implements [bulk.CatalogWriter]. At tier 5 it writes to the
 // home region.
-func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
-	err = t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, w bulk.Writer) (err error) {
+func (t *Tier) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (result bulk.CatalogResult, err error) {
+	err = t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, w bulk.CatalogWriter) (err error) {
 		result, err = merges.WriteCatalog(ctx, w, b)
 		return err
 	})
 	return result, err
 }
 
-func (t *Tier) changeCatalog(ctx context.Context, change func(context.Context, itemmerge.Stores, bulk.Writer) error) error {
+func (t *Tier) changeCatalog(ctx context.Context, change func(context.Context, itemmerge.Stores, bulk.CatalogWriter) error) error {
 	write := func(ctx context.Context, s *tier5.Stores) error {
 		records := &itemmerge.Records{Recorder: s.Databases[0], Databases: tables.Map(s.Databases, sqlstore.Database.Tables)}
 		return change(ctx, itemmerge.Stores{Catalog: s.All, Records: records}, s.All)
@@ -79,12 +79,12 @@ func (c addingCatalog) AddItem(ctx context.Context, text string, change store.It
 
 type catalog struct {
 	store.Catalog
-	bulk.Writer // the API's batch routes write through this
-	t           *Tier
+	bulk.CatalogWriter // the API's batch routes write through this
+	t                  *Tier
 }
 
 func (c catalog) PutItem(ctx context.Context, change store.ItemChange) (now visibility.Item, changed bool, err error) {
-	err = c.t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, _ bulk.Writer) (err error) {
+	err = c.t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, _ bulk.CatalogWriter) (err error) {
 		now, changed, err = merges.PutItem(ctx, change)
 		return err
 	})

@@ -33,7 +33,7 @@ func TestTheFeedReadsTheCountsOfTheTierThatItFollows(t *testing.T) {
 		require.NoError(t, source.Barrier(ctx))
 
 		cfg.Tier, cfg.Kafka.Topic = to, "target"
-		side := sides.Of(cfg)
+		side := sides.SideOf(cfg)
 		side.Generation = 1
 		source.SetMigration(&migrate.Record{Version: 1, Route: []migrate.Side{source.Side, side}, Step: migrate.Switched})
 		target := started(source.OpenSide(ctx, cfg, side, Options{Serve: true}))

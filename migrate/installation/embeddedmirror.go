@@ -96,7 +96,7 @@ func (e *embeddedRegions) awaitMirrors(ctx context.Context) error {
 		}
 		ends, err := r.Stores.Log.Bounds(ctx)
 		if err == nil {
-			err = backlog.Await(ctx, backlogs.StallTimeout, func() (int64, error) { return f.Left(ends), nil })
+			err = backlog.AwaitBacklog(ctx, backlogs.StallTimeout, func() (int64, error) { return f.Left(ends), nil })
 		}
 		if err != nil {
 			return fmt.Errorf("operations that region %s acknowledged are not mirrored yet: %w", r.Config.Region, err)

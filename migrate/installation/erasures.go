@@ -23,8 +23,8 @@ func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
 	})
 }
 
-func (t *Tier) newRemains() *remains.Service {
-	return &remains.Service{
+func (t *Tier) newRemains() *remains.Remains {
+	return &remains.Remains{
 		Config:       t.Config,
 		Side:         t.Side,
 		Peers:        &t.peers,

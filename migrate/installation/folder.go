@@ -25,7 +25,7 @@ func (t *Tier) RecordFolder(ctx context.Context) {
 		if err := t.identify(ctx); err != nil { // the database may have responded only just now
 			return err
 		}
-		served := identity.Embedded(t.Config.Data, t.Identity(), t.Secret)
+		served := identity.ServedEmbedded(t.Config.Data, t.Identity(), t.Secret)
 		if !t.onSQLite() {
 			served = identity.Served{ID: t.Identity(), Postgres: fmt.Sprint(t.Stores.All)}
 		}
@@ -120,7 +120,7 @@ func checkSpoolOwner(ctx context.Context, data, id string) error {
 		return err
 	}
 	return usage.Errorf("this is store %s, but the spool in %s has writes for store %s; they are kept; serve that store from this folder "+
-		"until the spool is empty, or use another folder with --data; to apply them here instead, delete %s", id, data, last.ID, identity.RecordIn(data))
+		"until the spool is empty, or use another folder with --data; to apply them here instead, delete %s", id, data, last.ID, identity.ServedIn(data))
 }
 
 // checkSpoolByAddress stands in for checkSpoolOwner while the first database is down, since the spool goes to the log at once.

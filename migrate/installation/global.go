@@ -15,7 +15,7 @@ import (
 )
 
 // OpenGlobal returns the configured global counter store, without connecting to it; nil if there is none.
-func OpenGlobal(ctx context.Context, cfg config.Config) (global.Store, error) {
+func OpenGlobal(ctx context.Context, cfg config.Config) (global.GlobalCounts, error) {
 	switch g := cfg.Global; {
 	case g.DSN != "":
 		s, err := globalcounts.Open(ctx, g.DSN.Reveal())

@@ -15,7 +15,7 @@ func (t *Tier) identify(ctx context.Context) error {
 	if t.Identity() != "" {
 		return nil
 	}
-	id, err := identity.Of(ctx, t.Tables()[0])
+	id, err := identity.Identity(ctx, t.Tables()[0])
 	if err == nil && t.options.Serve {
 		err = checkSpoolOwner(ctx, t.Config.Data, id)
 	}

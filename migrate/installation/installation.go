@@ -65,7 +65,7 @@ type Installation struct {
 
 // Access is implemented by both [adminapi.Client] and [Tier]. See [Tier] for the documentation of the methods.
 type Access interface {
-	bulk.Writer
+	bulk.CatalogWriter
 	store.Transfer
 	store.Inspector
 	Barrier(context.Context) error

@@ -94,11 +94,11 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 	}
 
 	// Both topics must belong to this store.
-	id, err := identity.Of(ctx, db.Tables())
+	id, err := identity.Identity(ctx, db.Tables())
 	if err != nil {
 		return err
 	}
-	user, err := topics.ReadUser(ctx, db, id, cfg.Kafka.Topic)
+	user, err := topics.ReadTopicUser(ctx, db, id, cfg.Kafka.Topic)
 	if err != nil {
 		return err
 	}
@@ -161,11 +161,11 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 	}
 	c.Create = false
 	if t.options.ClosedTopic != "" {
-		closed := topics.Closed{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
+		closed := topics.ClosedTopic{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
 		if c, err = closed.Log(ctx, c); err != nil {
 			return s, err
 		}
-	} else if err := topics.RefuseLost(ctx, t.Config, t.shared); err != nil {
+	} else if err := topics.RefuseLostTopics(ctx, t.Config, t.shared); err != nil {
 		return s, err
 	}
 
@@ -202,6 +202,6 @@ func (t *Tier) BindTopic(ctx context.Context) (int, error) {
 	if t.onSQLite() { // it is not bound to a topic
 		return 0, nil
 	}
-	closed := topics.Closed{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
+	closed := topics.ClosedTopic{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
 	return closed.Bind(ctx)
 }

@@ -77,7 +77,7 @@ func (l *local) openDatabase(ctx context.Context, cfg config.Config) (err error)
 	if cfg.Needs().Cache {
 		open = sqlite.OpenCached
 	}
-	if l.db, err = folderfile.Open(ctx, l.dir, open); err != nil {
+	if l.db, err = folderfile.OpenFolder(ctx, l.dir, open); err != nil {
 		return err
 	}
 	l.opened.Push("sqlite", func(context.Context) error { return l.db.Close() })

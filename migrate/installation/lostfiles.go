@@ -22,7 +22,7 @@ func CheckOwnFile(ctx context.Context, cfg config.Config) error {
 	if !needsOwnFile(cfg) {
 		return nil
 	}
-	return folderfile.Check(ctx, cfg.Data)
+	return folderfile.CheckFolder(ctx, cfg.Data)
 }
 
 // checkNewStore fails if a process would make an SQLite store where a database server seems to be meant.
@@ -65,7 +65,7 @@ func (t *Tier) ClaimFolder(ctx context.Context) error {
 	if !t.onSQLite() {
 		return nil
 	}
-	id, err := identity.Of(ctx, t.Tables()[0])
+	id, err := identity.Identity(ctx, t.Tables()[0])
 	if err != nil {
 		return err
 	}
@@ -81,5 +81,5 @@ func LostFiles(ctx context.Context, cfg config.Config) error {
 	if !needsOwnFile(cfg) {
 		return nil
 	}
-	return cmp.Or(folderfile.Check(ctx, cfg.Data), kafkastandin.Check(filepath.Join(cfg.Data, logFolder)))
+	return cmp.Or(folderfile.CheckFolder(ctx, cfg.Data), kafkastandin.Check(filepath.Join(cfg.Data, logFolder)))
 }

@@ -101,7 +101,7 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 type reopenError struct{ cfg config.Config }
 
 func (e *reopenError) Error() string {
-	return fmt.Sprintf("the service has been migrated to %v", sides.Of(e.cfg))
+	return fmt.Sprintf("the service has been migrated to %v", sides.SideOf(e.cfg))
 }
 
 // openRecorded opens the tier named by the store's migration record and profile, which may differ from the configured tier.

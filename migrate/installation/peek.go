@@ -95,14 +95,14 @@ func (s anySchema) Placements(ctx context.Context) ([]store.Placement, error) {
 // peeked is a database that [peek] has opened.
 type peeked interface {
 	store.Walker
-	placement.Database
+	placement.PlacedDatabase
 	Tables() tables.Store
 	HasLikers(ctx context.Context, n int64) (bool, error)
 	Names(ctx context.Context, keys []int64) ([]ids.Entry, error)
 }
 
 // refusal makes the same checks as [OpenTier]. The configuration must match the migration record, and
-// [checkServable] and [placement.Check] must pass.
+// [checkServable] and [placement.CheckPlacement] must pass.
 func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, all []peeked) error {
 	record, err := migrate.Load(ctx, registry)
 	if err != nil {
@@ -123,7 +123,7 @@ func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, 
 		return err
 	}
 	for _, edges := range all {
-		if _, err := placement.Check(ctx, cfg, all[0], edges, record.Active()); err != nil {
+		if _, err := placement.CheckPlacement(ctx, cfg, all[0], edges, record.Active()); err != nil {
 			return err
 		}
 	}

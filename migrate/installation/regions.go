@@ -21,8 +21,8 @@ import (
 // regional holds the parts that a [Tier] has at tier 5 only.
 type regional struct {
 	probes tiers.Log
-	peers  peers.Set
-	global global.Store // nil if no global counter store is configured
+	peers  peers.Peers
+	global global.GlobalCounts // nil if no global counter store is configured
 	// StopRegionWorkers is nil until [Tier.StartRegionWorkers] is called.
 	StopRegionWorkers func()
 	monitor           *mirror.Monitor // only the region workers use this field

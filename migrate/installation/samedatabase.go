@@ -16,7 +16,7 @@ func (t *Tier) movedConfig(ctx context.Context, own config.Config) (config.Confi
 	if err != nil || !t.Stores.Answered() { // the record is then this data folder's own
 		return moved, err
 	}
-	side := sides.Open(own, &t.Record)[0]
+	side := sides.OpenSides(own, &t.Record)[0]
 	err = storecheck.RequireSameDatabase(ctx, t.shared, t.Config, moved, side)
 	needsFile := t.options.Serve || side.Needs().Registers || own.Postgres.DSN == ""
 	if err == nil || needsFile {

@@ -105,7 +105,7 @@ func (t *Tier) CheckStart(ctx context.Context) error {
 	if t.onSQLite() {
 		return t.checkLogIsRead(ctx)
 	}
-	if err := topics.RefuseLost(ctx, t.Config, t.shared); err != nil {
+	if err := topics.RefuseLostTopics(ctx, t.Config, t.shared); err != nil {
 		return err
 	}
 	return t.checkServable(ctx)

@@ -56,7 +56,7 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 		return err
 	}
 
-	side := sides.Open(cfg, &t.Record)[0]
+	side := sides.OpenSides(cfg, &t.Record)[0]
 	if !sides.Matches(cfg, &t.Record, side) {
 		if err := t.forwardRecord(ctx, cfg); errors.Is(err, errLostHandover) {
 			return err
@@ -84,7 +84,7 @@ func (t *Tier) confirmSide(ctx context.Context) error {
 	if err != nil || !r.Exists() {
 		return err
 	}
-	closed := !slices.ContainsFunc(sides.Open(t.Config, &r), t.Side.Same)
+	closed := !slices.ContainsFunc(sides.OpenSides(t.Config, &r), t.Side.Same)
 	if closed || (r.Active() && !r.Started.Equal(t.Migration().Started)) {
 		return likes.Errorf(likes.ErrUnavailable, "this instance has not followed the latest migration yet")
 	}
@@ -96,7 +96,7 @@ func (t *Tier) WarnMoved(own config.Config) {
 	if t.Side.Embedded && t.Side.File == "" && own.Postgres.DSN == "" { // the data folder has all that a start needs
 		return
 	}
-	was := sides.Of(own)
+	was := sides.SideOf(own)
 	otherTopic := was.Topic != t.Side.Topic && !was.Embedded
 	if !t.Record.Active() && (was.Tier != t.Side.Tier || was.Embedded != t.Side.Embedded || otherTopic) {
 		t.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration does not match; %s", t.Side, sides.RestartAdvice(sides.Relocated(own, t.Side))))
@@ -212,8 +212,8 @@ func (t *Tier) SetCached(ctx context.Context, cached bool) error {
 }
 
 // StartProbes starts to watch the backends, until the tier closes.
-func (t *Tier) StartProbes(ctx context.Context, log *slog.Logger) (*ladder.Ladder, error) {
-	l, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Spool: t.Spool, Log: log}, t.Backends...)
+func (t *Tier) StartProbes(ctx context.Context, log *slog.Logger) (*ladder.Monitor, error) {
+	l, err := ladder.StartMonitor(ctx, ladder.MonitorConfig{Settle: ladder.Settle, Spool: t.Spool, Log: log}, t.Backends...)
 	if err != nil {
 		return nil, err
 	}

@@ -78,7 +78,7 @@ func checkMayMoveSlots(ctx context.Context, cfg config.Config, first *postgres.S
 	}
 
 	// Moving slots with the configuration of another tier would lose the counts.
-	if _, err := placement.Check(ctx, cfg, first, first, false); err != nil {
+	if _, err := placement.CheckPlacement(ctx, cfg, first, first, false); err != nil {
 		return usage.Mark(err)
 	}
 	return nil

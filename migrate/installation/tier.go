@@ -62,8 +62,8 @@ type Tier struct {
 
 func newTier(cfg config.Config, o Options) *Tier {
 	cfg.Redis.Timeout = redisTimeout(cfg)
-	t := &Tier{Databases: profile.Databases{Config: cfg}, Base: cfg, Side: sides.Of(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
-	t.peers = peers.Set{Config: &t.Config, Stores: &t.Stores}
+	t := &Tier{Databases: profile.Databases{Config: cfg}, Base: cfg, Side: sides.SideOf(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
+	t.peers = peers.Peers{Config: &t.Config, Stores: &t.Stores}
 	return t
 }
 

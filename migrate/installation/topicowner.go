@@ -15,11 +15,11 @@ import (
 	"likectl/pkg/usage"
 )
 
-func (t *Tier) topicUser(ctx context.Context) (topics.User, error) {
+func (t *Tier) topicUser(ctx context.Context) (topics.TopicUser, error) {
 	if t.Identity() == "" || !t.Stores.Answered() || len(t.Config.Kafka.Addrs) == 0 {
-		return topics.User{}, nil
+		return topics.TopicUser{}, nil
 	}
-	return topics.ReadUser(ctx, t.Stores.Databases[0], t.Identity(), t.Config.Kafka.Topic)
+	return topics.ReadTopicUser(ctx, t.Stores.Databases[0], t.Identity(), t.Config.Kafka.Topic)
 }
 
 // confirmTopic is for a tier that has opened its log while the first database was down.
@@ -46,7 +46,7 @@ func AdoptTopic(ctx context.Context, cfg config.Config) error {
 		return usage.Errorf("tier %d has no topic; nothing was changed; give the service's configuration with -c", cfg.Tier)
 	}
 	return withDatabases(ctx, cfg, Options{}, func(t *Tier) error {
-		return topics.Claim{Adopted: cfg.Kafka.Topic, AdoptedAt: time.Now().UTC()}.Save(ctx, t.Tables()[0])
+		return topics.TopicClaim{Adopted: cfg.Kafka.Topic, AdoptedAt: time.Now().UTC()}.Save(ctx, t.Tables()[0])
 	})
 }
 
@@ -58,16 +58,16 @@ func DiagnoseTopics(ctx context.Context, cfg config.Config) (findings []doctor.F
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
-		id, err := identity.Of(ctx, all[0].Tables())
+		id, err := identity.Identity(ctx, all[0].Tables())
 		if err != nil {
 			return err
 		}
-		user, err := topics.ReadUser(ctx, all[0], id, cfg.Kafka.Topic)
+		user, err := topics.ReadTopicUser(ctx, all[0], id, cfg.Kafka.Topic)
 		if err != nil {
 			return err
 		}
 		first, _ := all[0].(*postgres.Store)
-		findings = append(user.Findings(ctx, cfg.Kafka), topics.Lost(ctx, cfg, first)...)
+		findings = append(user.Findings(ctx, cfg.Kafka), topics.LostTopics(ctx, cfg, first)...)
 		return nil
 	})
 	return findings

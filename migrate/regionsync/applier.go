@@ -59,7 +59,7 @@ func (a *applier) await(ctx context.Context, ends []store.LogBounds) error {
 	if b.own.StartCounting == nil { // the region's servers apply the copy, and [Uncounted] watches them
 		return nil
 	}
-	err := backlog.Await(ctx, stalledAfter, func() (left int64, _ error) {
+	err := backlog.AwaitBacklog(ctx, stalledAfter, func() (left int64, _ error) {
 		log, err1 := b.own.Log.Bounds(ctx)
 		applied, err2 := appliedOffsets(ctx, b.own)
 		if err := errors.Join(err1, err2); err != nil {
@@ -106,7 +106,7 @@ func appliedOffsets(ctx context.Context, s *tier5.Stores) ([]int64, error) {
 
 // awaitNoLeases waits until the aggregators of a region have left, or their leases have expired.
 func awaitNoLeases(ctx context.Context, s *tier5.Stores) error {
-	return backlog.Await(ctx, 2*stalledAfter, func() (held int64, _ error) {
+	return backlog.AwaitBacklog(ctx, 2*stalledAfter, func() (held int64, _ error) {
 		for _, db := range s.Databases {
 			leases, err1 := db.Progress(ctx, s.Topic)
 			now, err2 := db.Now(ctx)

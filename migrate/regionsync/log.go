@@ -36,7 +36,7 @@ func replay(ctx context.Context, to *tier5.Stores, origin string, rs []store.Slo
 func awaitApplied(ctx context.Context, s *tier5.Stores) error {
 	ends, err := s.Log.Bounds(ctx)
 	if err == nil {
-		err = backlog.Await(ctx, stalledAfter, func() (int64, error) { return unapplied(ctx, s, ends) })
+		err = backlog.AwaitBacklog(ctx, stalledAfter, func() (int64, error) { return unapplied(ctx, s, ends) })
 	}
 	if errors.Is(err, backlog.ErrStalled) {
 		return likes.Errorf(likes.ErrUnavailable, "records wait in the log of region %s (%w); check that an aggregator runs there", s.Region, err)
@@ -50,7 +50,7 @@ func awaitApplied(ctx context.Context, s *tier5.Stores) error {
 func unapplied(ctx context.Context, s *tier5.Stores, ends []store.LogBounds) (left int64, err error) {
 	applied, err := s.Flush(ctx)
 	for p := range min(len(ends), len(applied)) {
-		left += backlog.Records(ends[p], applied[p])
+		left += backlog.Unapplied(ends[p], applied[p])
 	}
 	return left, err
 }

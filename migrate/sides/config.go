@@ -23,7 +23,7 @@ func RecordIn(data string) string { return filepath.Join(data, "migration.json")
 
 // Matches reports whether cfg describes the given source or target of a migration.
 func Matches(cfg config.Config, r *migrate.Record, side migrate.Side) bool {
-	own := Of(cfg)
+	own := SideOf(cfg)
 	topicFits := own.Topic == side.Topic || (!r.Active() && !slices.Contains(r.Retired, own.Topic))
 	return own.Tier == r.Running(side, own.Tier).Tier && own.Embedded == side.Embedded && topicFits
 }
@@ -31,8 +31,8 @@ func Matches(cfg config.Config, r *migrate.Record, side migrate.Side) bool {
 // RegionTier is the tier that each region of tier 5 runs.
 const RegionTier = migrate.RegionTier
 
-// Of returns the migration side for a configuration.
-func Of(cfg config.Config) migrate.Side {
+// SideOf returns the migration side for a configuration.
+func SideOf(cfg config.Config) migrate.Side {
 	side := migrate.Side{Tier: cfg.Tier, Region: cfg.Region, Embedded: cfg.Postgres.DSN == ""}
 	if cfg.Needs().Log {
 		side.Topic = cfg.Kafka.Topic
@@ -96,11 +96,11 @@ func CheckSameService(ctx context.Context, side migrate.Registry, r *migrate.Rec
 	return err
 }
 
-// Open returns the sides that a process opens for a record, starting with the one that answers requests.
-func Open(own config.Config, r *migrate.Record) []migrate.Side {
+// OpenSides returns the sides that a process opens for a record, starting with the one that answers requests.
+func OpenSides(own config.Config, r *migrate.Record) []migrate.Side {
 	all := r.Open()
 	if all[0].Tier != r.Running(all[0], own.Tier).Tier {
-		all[0].Tier, all[0].File = own.Tier, Of(own).File
+		all[0].Tier, all[0].File = own.Tier, SideOf(own).File
 	}
 	return all
 }
@@ -111,7 +111,7 @@ func Relocated(own config.Config, side migrate.Side) migrate.Side {
 		return side
 	}
 	if _, err := os.Stat(side.File); errors.Is(err, os.ErrNotExist) {
-		side.File = Of(own).File
+		side.File = SideOf(own).File
 	}
 	return side
 }
@@ -124,7 +124,7 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 		return !side.Embedded && !slices.Contains(own.RegionNames(), name)
 	})
 	cfg = own
-	if side.File != "" && (side.File != Of(own).File || lacksRegion) {
+	if side.File != "" && (side.File != SideOf(own).File || lacksRegion) {
 		if cfg, err = loadFile(side.File); err != nil {
 			return cfg, err
 		}
@@ -161,7 +161,7 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 
 // MovedConfig returns the configuration to use when a migration has made the process's own configuration outdated.
 func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Config, error) {
-	side := Open(own, r)[0]
+	side := OpenSides(own, r)[0]
 	if own.Needs().Regions && !side.Needs().Regions && !r.Regional {
 		return own, invalid("this service has been migrated to %v; take it to tier 5 with `likectl migrate run --to 5 --execute`", side)
 	}
@@ -169,7 +169,7 @@ func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Confi
 	if err == nil && serve {
 		err = CheckBackends(cfg, true)
 	}
-	if err != nil && !serve && Of(own).Embedded == side.Embedded && !side.Needs().Registers {
+	if err != nil && !serve && SideOf(own).Embedded == side.Embedded && !side.Needs().Registers {
 		side.File = "" // commands need little more than the database
 		return Load(own, side)
 	}
@@ -214,7 +214,7 @@ func fileDescribes(side migrate.Side) bool {
 	if err != nil || cfg.Tier != side.Tier || cfg.Embedded != side.Embedded {
 		return false
 	}
-	return side.Embedded || Of(cfg).Topic == side.Topic
+	return side.Embedded || SideOf(cfg).Topic == side.Topic
 }
 
 // CheckBackends fails if cfg lacks a backend that its tier needs. Pass true if the user chose a configuration file or a

@@ -71,7 +71,7 @@ func (p planner) measureAll(ctx context.Context) error {
 const edgeInSequence = 2 * time.Microsecond
 
 func (p planner) readsAhead(ctx context.Context) bool {
-	scan := readahead.Begin(ctx, p.t.Auditor, 0)
+	scan := readahead.BeginScan(ctx, p.t.Auditor, 0)
 	if scan == nil {
 		return false
 	}

@@ -48,7 +48,7 @@ func invalid(format string, args ...any) error {
 // run fills in the plan: the route, the findings about its tiers, and the expected costs.
 func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) error {
 	// The configuration in use may have changed since the record was written.
-	now := Of(p.t.Config)
+	now := SideOf(p.t.Config)
 	from.File, from.Topic, from.Fingerprint = now.File, now.Topic, ""
 	if q.Target == "" && p.needsNoFile(ctx) {
 		from.File = ""
@@ -143,7 +143,7 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 		if q.To != 0 && q.To != cfg.Tier {
 			return to, invalid("--to is %d, but %s configures tier %d", q.To, q.Target, cfg.Tier)
 		}
-		to = Of(cfg)
+		to = SideOf(cfg)
 		to.Topic = ""
 	}
 	if to.Tier < 1 || to.Tier > tiers.Built {

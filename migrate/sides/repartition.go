@@ -68,7 +68,7 @@ type repartition struct {
 }
 
 func (m repartition) stores() topicStores {
-	return topicStores{placement.Of(m.serving.Config), m.serving.Postgres, m.serving.Flush}
+	return topicStores{placement.PlacementOf(m.serving.Config), m.serving.Postgres, m.serving.Flush}
 }
 
 // target returns the target's configuration.
@@ -144,7 +144,7 @@ func (s topicStores) drop(ctx context.Context, topic string) error {
 	err := s.makeSoleWriter(ctx)
 	for _, db := range s.databases {
 		if err == nil {
-			err = recount.Inherit(ctx, db, s.serving.Topic, topic)
+			err = recount.InheritRecount(ctx, db, s.serving.Topic, topic)
 		}
 		if err == nil {
 			err = dropTopic(ctx, db, topic)
@@ -182,7 +182,7 @@ func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.
 		return err
 	case to.Embedded:
 		return invalid("only a service on real servers can change its topic")
-	case to.File == Of(p.own).File || to.File == Of(now).File:
+	case to.File == SideOf(p.own).File || to.File == SideOf(now).File:
 		return invalid("--target must be a new file, because the instances need the present one until the migration ends")
 	case to.Needs().Registers &&
 		(cfg.Kafka.Stripes != now.Kafka.Stripes || cfg.Cassandra.Keyspace != now.Cassandra.Keyspace || !slices.Equal(cfg.Cassandra.Addrs, now.Cassandra.Addrs)):
@@ -197,7 +197,7 @@ func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.
 // sameLog reports whether two configurations of a side need no migration.
 func sameLog(a, b config.Config, side migrate.Side) bool {
 	if side.Needs().Registers {
-		return placement.Of(a) == placement.Of(b)
+		return placement.PlacementOf(a) == placement.PlacementOf(b)
 	}
 	// A migration may have renamed an embedded topic.
 	return a.Layout() == b.Layout() && (side.Embedded || a.Kafka.Topic == b.Kafka.Topic)

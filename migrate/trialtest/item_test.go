@@ -50,19 +50,19 @@ func TestEveryFieldOfAnItem(t *testing.T) {
 
 type catalog interface {
 	store.Catalog
-	bulk.Writer
+	bulk.CatalogWriter
 }
 
 // testWrites inserts and updates items, singly and in batches, and returns them. An empty change must keep every field.
 func testWrites(t *testing.T, c catalog) []visibility.Item {
 	inserted, updated := combinations(t, 1000), combinations(t, 2000)
 	bulkInserted, bulkUpdated := combinations(t, 3000), combinations(t, 4000)
-	write := func(rows []bulk.Row) {
-		_, err := c.WriteCatalog(t.Context(), bulk.Batch{Table: bulk.Items, Rows: rows})
+	write := func(rows []bulk.CatalogRow) {
+		_, err := c.WriteCatalog(t.Context(), bulk.CatalogBatch{Table: bulk.ItemsTable, Rows: rows})
 		require.NoError(t, err)
 	}
-	empty := func(item visibility.Item) bulk.Row { return bulk.Row{Item: item.Item} }
-	full := func(item visibility.Item) bulk.Row { return bulkRowOf(t, item) }
+	empty := func(item visibility.Item) bulk.CatalogRow { return bulk.CatalogRow{Item: item.Item} }
+	full := func(item visibility.Item) bulk.CatalogRow { return bulkRowOf(t, item) }
 	write(tables.Map(slices.Concat(updated, bulkUpdated), empty))
 
 	single := slices.Concat(inserted, updated)
@@ -163,11 +163,11 @@ func reimported(t *testing.T, from *sqlite.Store, written export.Format, read in
 		return from.Tables().Scan(ctx, tables.Named(table), after, tables.Page)
 	}
 	var file bytes.Buffer
-	_, err := export.Catalog(t.Context(), pages, bulk.Items, &file, export.Config{Format: written, Types: likes.DefaultItemTypes()})
+	_, err := export.Catalog(t.Context(), pages, bulk.ItemsTable, &file, export.Config{Format: written, Types: likes.DefaultItemTypes()})
 	require.NoError(t, err)
 	t.Logf("exported:\n%s", &file)
 
-	reader, err := ingest.OpenReader(&file, ingest.ReaderConfig{Format: read, Types: likes.DefaultItemTypes(), Table: bulk.Items})
+	reader, err := ingest.OpenReader(&file, ingest.ReaderConfig{Format: read, Types: likes.DefaultItemTypes(), Table: bulk.ItemsTable})
 	require.NoError(t, err)
 	to := memory.New()
 	work, err := ingest.NewImport(reader, to.Apply, ingest.DefaultConfig())

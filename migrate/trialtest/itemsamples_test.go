@@ -81,8 +81,8 @@ func changeOf(t *testing.T, item visibility.Item) store.ItemChange {
 	return copyFields(t, item, store.ItemChange{Item: item.Item})
 }
 
-func bulkRowOf(t *testing.T, item visibility.Item) bulk.Row {
-	return copyFields(t, item, bulk.Row{Item: item.Item, User: item.Owner}, "Owner")
+func bulkRowOf(t *testing.T, item visibility.Item) bulk.CatalogRow {
+	return copyFields(t, item, bulk.CatalogRow{Item: item.Item, User: item.Owner}, "Owner")
 }
 
 func factsOf(t *testing.T, item visibility.Item) visibility.Facts {

@@ -104,7 +104,7 @@ type Guard struct {
 	cfg    Config
 	scorer *scorer // may be nil
 	list   atomic.Pointer[list]
-	file   *reload.File // the reputation list; may be nil
+	file   *reload.Reloader // the reputation list; may be nil
 
 	mu      sync.Mutex // makes checking the limits and counting the attempt one atomic step
 	buckets buckets
@@ -133,7 +133,7 @@ func Open(ctx context.Context, cfg Config) (*Guard, error) {
 		g.list.Store(&list{})
 		return g, nil
 	}
-	g.file, err = reload.Open(ctx, reload.Config{
+	g.file, err = reload.Reload(ctx, reload.ReloadConfig{
 		Name: "list file", Path: cfg.List, MaxBytes: maxList, Every: cfg.Refresh, Use: g.useList, Read: cfg.read("list"), Log: cfg.Log,
 	})
 	if err != nil {

@@ -11,23 +11,23 @@ import (
 const pathCatalog, pathCatalogPage = "/admin/v1/catalog", "/admin/v1/catalog/page"
 
 type catalogAnswer struct {
-	bulk.Result
+	bulk.CatalogResult
 	Error *fault `json:"error,omitempty"`
 }
 
 // WithCatalog adds the route that writes items, blocks and follows in bulk.
-func (h *Handler) WithCatalog(catalog bulk.Writer) *Handler {
-	post(h, pathCatalog, func(ctx context.Context, batch bulk.Batch) (catalogAnswer, error) {
+func (h *Handler) WithCatalog(catalog bulk.CatalogWriter) *Handler {
+	post(h, pathCatalog, func(ctx context.Context, batch bulk.CatalogBatch) (catalogAnswer, error) {
 		result, err := catalog.WriteCatalog(ctx, batch)
 		return catalogAnswer{result, newFault(err)}, nil
 	})
 	return h
 }
 
-// WriteCatalog implements [bulk.Writer].
-func (c *Client) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
+// WriteCatalog implements [bulk.CatalogWriter].
+func (c *Client) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
 	answer, err := postJSON[catalogAnswer](ctx, c, pathCatalog, b)
-	return answer.Result, cmp.Or(err, answer.Error.err())
+	return answer.CatalogResult, cmp.Or(err, answer.Error.err())
 }
 
 type catalogPageRequest struct {

@@ -9,13 +9,15 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Decode converts a user's file to UTF-8. A byte order mark, as Windows tools write it, selects the encoding. Without one,
+// DecodeText converts a user's file to UTF-8. A byte order mark, as Windows tools write it, selects the encoding. Without one,
 // the bytes pass unchanged.
-func Decode(r io.Reader) io.Reader { return transform.NewReader(r, unicode.BOMOverride(transform.Nop)) }
+func DecodeText(r io.Reader) io.Reader {
+	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
+}
 
-// Text is like [Decode] for a file's contents. Invalid bytes, as in Latin-1 comments, become U+FFFD.
+// Text is like [DecodeText] for a file's contents. Invalid bytes, as in Latin-1 comments, become U+FFFD.
 func Text(contents []byte) ([]byte, error) {
-	text, err := io.ReadAll(Decode(bytes.NewReader(contents)))
+	text, err := io.ReadAll(DecodeText(bytes.NewReader(contents)))
 	return bytes.ToValidUTF8(text, []byte("\uFFFD")), err
 }
 

@@ -26,11 +26,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// Told is a callback for metrics. It is called after each request that takes leases or writes
+// Observer is a callback for metrics. It is called after each request that takes leases or writes
 // entries. It receives the number of entries in the request and the number that failed.
-type Told func(kind string, n, failed int, took time.Duration)
+type Observer func(kind string, n, failed int, took time.Duration)
 
-// The kinds of cache request reported to [Told].
+// The kinds of cache request reported to [Observer].
 const (
 	Marks = "marks"
 	Puts  = "puts"
@@ -39,17 +39,17 @@ const (
 // Cache is the client. It is safe for concurrent use.
 type Cache struct {
 	cells  store.Cells
-	guard  ladder.Guard
-	told   Told
+	guard  ladder.Breaker
+	told   Observer
 	gets   *coalesce.Reader[store.CellKey, store.Cell]
 	prefix [8]byte       // random prefix of this instance's lease ids
 	marked atomic.Uint64 // number of leases taken
 }
 
 // New returns a client of c. Both guard (the circuit breaker) and told (the metrics callback) may be nil.
-func New(c store.Cells, guard ladder.Guard, told Told) *Cache {
+func New(c store.Cells, guard ladder.Breaker, told Observer) *Cache {
 	cache := &Cache{cells: c, guard: ladder.OrTrusted(guard), told: told}
-	cache.gets = Shared(func(ctx context.Context, keys []store.CellKey, out []store.Cell) error {
+	cache.gets = SharedReader(func(ctx context.Context, keys []store.CellKey, out []store.Cell) error {
 		Read(ctx, cache.guard, out, func(ctx context.Context) { c.Get(ctx, keys, out) })
 		return nil // errors are reported per entry
 	})
@@ -57,9 +57,9 @@ func New(c store.Cells, guard ladder.Guard, told Told) *Cache {
 	return cache
 }
 
-// Shared returns a reader that merges concurrent cache requests into one round trip. This
+// SharedReader returns a reader that merges concurrent cache requests into one round trip. This
 // saves time, because the overhead of a round trip equals the cost of about 50 entries.
-func Shared[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.Reader[K, V] {
+func SharedReader[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.Reader[K, V] {
 	const (
 		concurrency = 2   // Redis serves one request while the other is in transit
 		maxCells    = 256 // writing this many entries takes about 3 ms, far below the cache's timeout
@@ -195,7 +195,7 @@ func (c *Cache) observe(kind string, n, failed int, began time.Time) {
 //
 // The breaker treats the request as failed only if every entry failed, because a partial failure may mean that just one
 // cluster node is down.
-func Ask(ctx context.Context, guard ladder.Guard, errs []error, call func(context.Context)) (asked bool, failed int) {
+func Ask(ctx context.Context, guard ladder.Breaker, errs []error, call func(context.Context)) (asked bool, failed int) {
 	err := guard.Do(ctx, func(ctx context.Context) error {
 		asked = true
 		call(ctx)
@@ -220,7 +220,7 @@ func Ask(ctx context.Context, guard ladder.Guard, errs []error, call func(contex
 }
 
 // Read is like Ask, for a call that returns cache entries.
-func Read(ctx context.Context, guard ladder.Guard, out []store.Cell, call func(context.Context)) {
+func Read(ctx context.Context, guard ladder.Breaker, out []store.Cell, call func(context.Context)) {
 	err := guard.Do(ctx, func(ctx context.Context) error {
 		call(ctx)
 		var last error

@@ -82,7 +82,7 @@ func (w *watcher) Do(ctx context.Context, step func(context.Context) error) erro
 	return err
 }
 
-var _ ladder.Guard = (*watcher)(nil)
+var _ ladder.Breaker = (*watcher)(nil)
 
 // round records one hook call.
 type round struct {

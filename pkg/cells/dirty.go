@@ -10,9 +10,9 @@ func counterOf(k store.CellKey) store.CellKey {
 	return store.CellKey{Counter: k.Counter, Item: k.Item}
 }
 
-// Named returns the cache keys of the counters and edges that the rows refer to,
+// DirtyKeys returns the cache keys of the counters and edges that the rows refer to,
 // without duplicates. The rows come from a [store.DirtyLog].
-func Named(rows []store.Dirty) (counters, edges []store.CellKey) {
+func DirtyKeys(rows []store.Dirty) (counters, edges []store.CellKey) {
 	known := make(map[likes.Edge]struct{})
 	add := func(to []store.CellKey, k store.CellKey) []store.CellKey {
 		if _, ok := known[k]; ok {

@@ -23,7 +23,7 @@ func TestRows_NameEachCellOnceAndAreCleanWithAllOfTheirs(t *testing.T) {
 		{ID: 3, Keys: []store.CellKey{edge(1, 8), edge(3, 7)}},
 		{ID: 4, Keys: []store.CellKey{edge(2, 9)}},
 	}
-	counters, edges := cells.Named(rows)
+	counters, edges := cells.DirtyKeys(rows)
 	require.Equal(t, []store.CellKey{key(1), key(2), key(3)}, counters)
 	require.Equal(t, []store.CellKey{edge(1, 7), edge(1, 8), edge(2, 7), edge(3, 7), edge(2, 9)}, edges)
 	for _, c := range []struct {

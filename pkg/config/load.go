@@ -328,7 +328,7 @@ const maxStopDelay = 5 * time.Minute
 const maxRefresh = 24 * time.Hour
 
 // Second returns the bytes of auth.second_secret, or nil if there is none.
-func (a Auth) Second() []byte { return secretenv.Parse(a.SecondSecret.Reveal()) }
+func (a Auth) Second() []byte { return secretenv.ParseSecret(a.SecondSecret.Reveal()) }
 
 // Sources converts the entries of auth.keys to [auth.Source] values. If any are invalid, it returns an ErrInvalid
 // error that names each such entry and the setting at fault.

@@ -69,7 +69,7 @@ func strayVariables(env, keys []string) (bad []Problem) {
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")
 		switch {
-		case value == "", name == secretenv.Name, !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
+		case value == "", name == secretenv.SecretVariable, !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
 			slices.Contains(known, name), slices.Contains(tests, strings.TrimPrefix(name, envPrefix+"_")), serviceLink.MatchString(e):
 		case slices.ContainsFunc(removedKeys, func(key string) bool { return variableOf(key) == name }):
 			bad = append(bad, Problem{name, "sets nothing; " + adviceForRemoved})

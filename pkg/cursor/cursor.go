@@ -27,15 +27,15 @@ const (
 	latestLen  = 1 + edgeLen + edgeLen + 8
 )
 
-// Likers returns a cursor that continues the list of an item's likers after the given user.
-func Likers(c likes.Counter, item likes.Item, after likes.UserID) likes.Cursor {
+// LikersCursor returns a cursor that continues the list of an item's likers after the given user.
+func LikersCursor(c likes.Counter, item likes.Item, after likes.UserID) likes.Cursor {
 	b := listingOfItem(c, item)
 	return encode(binary.BigEndian.AppendUint64(b, uint64(after)))
 }
 
-// ParseLikers decodes a cursor from [Likers] and returns the last user of the previous page. It returns
+// ParseLikersCursor decodes a cursor from [LikersCursor] and returns the last user of the previous page. It returns
 // 0 for an empty cursor, and ErrInvalid if the cursor is malformed or belongs to another listing.
-func ParseLikers(cur likes.Cursor, c likes.Counter, item likes.Item) (likes.UserID, error) {
+func ParseLikersCursor(cur likes.Cursor, c likes.Counter, item likes.Item) (likes.UserID, error) {
 	if cur == "" {
 		return 0, nil
 	}
@@ -50,16 +50,16 @@ func ParseLikers(cur likes.Cursor, c likes.Counter, item likes.Item) (likes.User
 	return after, nil
 }
 
-// LikedBy returns a cursor that continues the list of a user's liked items after the given item.
-func LikedBy(c likes.Counter, user likes.UserID, after likes.Item) likes.Cursor {
+// LikedByCursor returns a cursor that continues the list of a user's liked items after the given item.
+func LikedByCursor(c likes.Counter, user likes.UserID, after likes.Item) likes.Cursor {
 	b := listingOfUser(c, user)
 	b = binary.BigEndian.AppendUint16(b, uint16(after.Type))
 	return encode(binary.BigEndian.AppendUint64(b, uint64(after.ID)))
 }
 
-// ParseLikedBy decodes a cursor from [LikedBy] and returns the last item of the previous page. It returns the
+// ParseLikedByCursor decodes a cursor from [LikedByCursor] and returns the last item of the previous page. It returns the
 // zero Item for an empty cursor, and ErrInvalid if the cursor is malformed or belongs to another listing.
-func ParseLikedBy(cur likes.Cursor, c likes.Counter, user likes.UserID) (likes.Item, error) {
+func ParseLikedByCursor(cur likes.Cursor, c likes.Counter, user likes.UserID) (likes.Item, error) {
 	if cur == "" {
 		return likes.Item{}, nil
 	}
@@ -74,16 +74,16 @@ func ParseLikedBy(cur likes.Cursor, c likes.Counter, user likes.UserID) (likes.I
 	return after, nil
 }
 
-// Latest returns a cursor that continues a time-ordered list after the given member. The listing argument identifies
+// LatestCursor returns a cursor that continues a time-ordered list after the given member. The listing argument identifies
 // the list. It has a zero User for the likers of an item, and a zero Item for the likes of a user.
-func Latest(listing likes.Edge, after likes.Member) likes.Cursor {
+func LatestCursor(listing likes.Edge, after likes.Member) likes.Cursor {
 	b := appendEdge(appendEdge([]byte{latest}, listing), after.Edge)
 	return encode(binary.BigEndian.AppendUint64(b, uint64(after.LikedAt.UnixMicro())))
 }
 
-// ParseLatest decodes a cursor from [Latest] and returns the last member of the previous
+// ParseLatestCursor decodes a cursor from [LatestCursor] and returns the last member of the previous
 // page. It returns ErrInvalid if the cursor is malformed or belongs to another listing.
-func ParseLatest(cur likes.Cursor, listing likes.Edge) (likes.Member, error) {
+func ParseLatestCursor(cur likes.Cursor, listing likes.Edge) (likes.Member, error) {
 	b, err := decode(cur, appendEdge([]byte{latest}, listing), latestLen)
 	if err != nil {
 		return likes.Member{}, err

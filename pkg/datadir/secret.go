@@ -37,7 +37,7 @@ func Secret(path string) ([]byte, error) {
 // LoadSecret is like [Secret], but returns [fs.ErrNotExist] instead of creating
 // a missing secret.
 func LoadSecret(path string) ([]byte, error) {
-	if secret, err := secretenv.Read(); secret != nil || err != nil {
+	if secret, err := secretenv.SecretFromEnv(); secret != nil || err != nil {
 		return secret, err
 	}
 	secret, err := loadSecret(filepath.Join(path, secretName))
@@ -67,21 +67,21 @@ func Fingerprint(secret []byte) string {
 
 // SecretSource names where the secret comes from, for a message: the folder's file, or the variable.
 func SecretSource(path string) string {
-	if secret, err := secretenv.Read(); secret != nil || err != nil {
-		return secretenv.Name
+	if secret, err := secretenv.SecretFromEnv(); secret != nil || err != nil {
+		return secretenv.SecretVariable
 	}
 	return SecretIn(path)
 }
 
 // SecretOverridden reports whether the folder has a secret that differs from the one in the environment.
 func SecretOverridden(path string) bool {
-	given, _ := secretenv.Read()
+	given, _ := secretenv.SecretFromEnv()
 	own, _ := loadSecret(SecretIn(path))
 	return given != nil && own != nil && !hmac.Equal(given, own)
 }
 
 func loadOrCreate(dir string) ([]byte, error) {
-	if secret, err := secretenv.Read(); secret != nil || err != nil {
+	if secret, err := secretenv.SecretFromEnv(); secret != nil || err != nil {
 		return secret, err
 	}
 	path := filepath.Join(dir, secretName)

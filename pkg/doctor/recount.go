@@ -7,7 +7,7 @@ import (
 )
 
 // recount reports counts that may be wrong after lost commits.
-func (r *Report) recount(ctx context.Context, db recount.Database, topic string) {
+func (r *Report) recount(ctx context.Context, db recount.Recounts, topic string) {
 	const check = "postgres recount"
 	state, err := db.Recount(ctx, topic)
 	switch {

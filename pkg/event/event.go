@@ -32,8 +32,8 @@ var ErrVersion = errors.New("an event of a version that this likectl does not kn
 // ErrPoison marks a malformed record that no version can read.
 var ErrPoison = errors.New("no event")
 
-// Event is an operation in the log.
-type Event struct {
+// Record is an operation in the log.
+type Record struct {
 	likes.Mutation
 	// ID identifies the event. It is used to deduplicate views, shares and other tally
 	// events. For likes and unlikes it is only informational.
@@ -51,11 +51,11 @@ type Event struct {
 
 // Of converts a mutation to an event. A Set or Clear must have its timestamp in m.Fixed, and gets the given event
 // id. An Add keeps the event id that it already has.
-func Of(m likes.Mutation, id likes.EventID, typeName string, region uint8) Event {
+func Of(m likes.Mutation, id likes.EventID, typeName string, region uint8) Record {
 	if m.Op == likes.Add {
 		id = m.Event
 	}
-	return Event{Mutation: m, ID: id, TypeName: typeName, Region: region}
+	return Record{Mutation: m, ID: id, TypeName: typeName, Region: region}
 }
 
 // AppendKey appends the log record key for an item to b. The key is TYPE:ID, with both numbers in decimal.
@@ -87,20 +87,20 @@ func ParseKey(key []byte) (likes.Item, error) {
 // comes from the record's key, and that the layout puts it in the partition that it was read from. All errors are
 // permanent: ErrVersion, ErrPoison or likes.ErrInvalid.
 func ParseIn(l shard.Layout, item likes.Item, value []byte, partition int) (likes.Mutation, error) {
-	e, err := EventIn(l, item, value, partition)
+	e, err := RecordIn(l, item, value, partition)
 	return e.Mutation, err
 }
 
-// EventIn is like [ParseIn], but returns the whole event.
-func EventIn(l shard.Layout, item likes.Item, value []byte, partition int) (Event, error) {
+// RecordIn is like [ParseIn], but returns the whole event.
+func RecordIn(l shard.Layout, item likes.Item, value []byte, partition int) (Record, error) {
 	e, err := Parse(value)
 	switch {
 	case err != nil:
-		return Event{}, err
+		return Record{}, err
 	case e.Edge.Item != item:
-		return Event{}, likes.Errorf(likes.ErrInvalid, "the key names item %d:%d and the event item %d:%d", item.Type, item.ID, e.Edge.Item.Type, e.Edge.Item.ID)
+		return Record{}, likes.Errorf(likes.ErrInvalid, "the key names item %d:%d and the event item %d:%d", item.Type, item.ID, e.Edge.Item.Type, e.Edge.Item.ID)
 	case !l.Accepts(partition, e.Edge):
-		return Event{}, likes.Errorf(likes.ErrInvalid, "item %d:%d belongs to partition %d", item.Type, item.ID, l.Partition(e.Edge))
+		return Record{}, likes.Errorf(likes.ErrInvalid, "item %d:%d belongs to partition %d", item.Type, item.ID, l.Partition(e.Edge))
 	}
 	return e, nil
 }

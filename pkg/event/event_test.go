@@ -20,11 +20,11 @@ var (
 	began  = time.Date(2026, 11, 30, 12, 0, 0, 1000, time.UTC)
 )
 
-func golden() []event.Event {
+func golden() []event.Record {
 	edge := likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 456}, User: 123}
 	far := likes.Edge{Counter: likes.Saves, Item: likes.Item{Type: 32767, ID: 1<<63 - 1}, User: 1<<63 - 1}
 	clock := likes.ClockAt(began, 77)
-	return []event.Event{
+	return []event.Record{
 		event.Of(likes.Mutation{Op: likes.Set, Edge: edge, Fixed: clock, LikedAt: began}, someID, "post", 0),
 		event.Of(likes.Mutation{Op: likes.Clear, Edge: edge, Fixed: clock.Next()}, someID, "post", 7),
 		event.Of(likes.Mutation{Op: likes.Set, Edge: far, Fixed: likes.MaxClock, LikedAt: began}, likes.EventID{}, "", 3),
@@ -100,7 +100,7 @@ func TestALaterVersionIsNoPoison(t *testing.T) {
 	}
 }
 
-func clockText(e event.Event) string {
+func clockText(e event.Record) string {
 	var v struct{ Clock string }
 	_ = json.Unmarshal(event.Append(nil, e), &v)
 	return v.Clock

@@ -37,7 +37,7 @@ type record struct {
 const maxRegion = 7
 
 // Append appends the event to b as JSON.
-func Append(b []byte, e Event) []byte {
+func Append(b []byte, e Record) []byte {
 	at := e.LikedAt
 	direct := likes.IsNeverLiked(at)
 	if (direct || at.IsZero()) && e.Fixed != 0 {
@@ -68,7 +68,7 @@ func Append(b []byte, e Event) []byte {
 
 // Parse decodes an event from a JSON object, whose members may be in any order. Unknown members are ignored, and no
 // member may appear twice. The error is ErrVersion or ErrPoison.
-func Parse(value []byte) (Event, error) {
+func Parse(value []byte) (Record, error) {
 	r := record{Counter: counter(likes.Likes)}
 	err := json.Unmarshal(value, &r, jsontext.AllowInvalidUTF8(true))
 	if err == nil && r.V == Version {
@@ -76,12 +76,12 @@ func Parse(value []byte) (Event, error) {
 	}
 
 	if v := laterVersion(value); v != nil {
-		return Event{}, fmt.Errorf("%w: v is %.20s, and %d is the newest that is known", ErrVersion, v, Version)
+		return Record{}, fmt.Errorf("%w: v is %.20s, and %d is the newest that is known", ErrVersion, v, Version)
 	}
 	if err == nil {
-		return Event{}, poison("v is missing, or is not a version: %.200q", value)
+		return Record{}, poison("v is missing, or is not a version: %.200q", value)
 	}
-	return Event{}, explain(err, value)
+	return Record{}, explain(err, value)
 }
 
 // laterVersion returns the member "v" if it is above [Version]. The other members of such a record may have any form.
@@ -111,19 +111,19 @@ func explain(err error, value []byte) error {
 }
 
 // event checks a decoded record, and derives what it leaves out.
-func (r *record) event() (Event, error) {
+func (r *record) event() (Record, error) {
 	switch {
 	case r.ItemID == 0:
-		return Event{}, poison("item_id is missing")
+		return Record{}, poison("item_id is missing")
 	case r.Type < 1:
-		return Event{}, poison("type is missing, or is not an item type from 1 to 32767")
+		return Record{}, poison("type is missing, or is not an item type from 1 to 32767")
 	case r.Action == 0:
-		return Event{}, poison("action is missing")
+		return Record{}, poison("action is missing")
 	case r.Region > maxRegion:
-		return Event{}, poison("region is not 0 to %d", maxRegion)
+		return Record{}, poison("region is not 0 to %d", maxRegion)
 	}
 
-	e := Event{ID: likes.EventID(r.EventID), TypeName: string(r.ItemType), Region: r.Region, First: bool(r.First), MayRepeat: bool(r.MayRepeat)}
+	e := Record{ID: likes.EventID(r.EventID), TypeName: string(r.ItemType), Region: r.Region, First: bool(r.First), MayRepeat: bool(r.MayRepeat)}
 	e.Op = likes.Op(r.Action)
 	e.Edge = likes.Edge{Counter: likes.Counter(r.Counter), Item: likes.Item{Type: r.Type, ID: likes.ItemID(r.ItemID)}, User: likes.UserID(r.UserID)}
 	e.Cause = likes.Cause(r.Cause)
@@ -135,13 +135,13 @@ func (r *record) event() (Event, error) {
 	case e.Op == likes.Add:
 		e.Event = e.ID
 	case r.Clock == 0:
-		return Event{}, poison("a %v without a clock cannot be ordered", e.Op)
+		return Record{}, poison("a %v without a clock cannot be ordered", e.Op)
 	default:
 		e.Fixed = likes.Clock(r.Clock)
 		e.LikedAt = r.likedAt()
 	}
 	if err := e.Validate(); err != nil {
-		return Event{}, poison("%w", err)
+		return Record{}, poison("%w", err)
 	}
 	return e, nil
 }

@@ -20,13 +20,13 @@ import (
 )
 
 // catalogs holds the tables and the output columns of each kind of rows.
-var catalogs = map[bulk.Table]struct {
+var catalogs = map[bulk.CatalogTable]struct {
 	tables  []*tables.Table
 	columns []string
 }{
-	bulk.Items:   {[]*tables.Table{tables.Items}, []string{"item_type", "item_id", "owner_id", "visibility", "state", "counts"}},
-	bulk.Blocks:  {[]*tables.Table{tables.Blocks, tables.ItemBlocks}, []string{"blocker_id", "item_type", "item_id", "blocked_id"}},
-	bulk.Follows: {[]*tables.Table{tables.Follows}, []string{"follower_id", "followee_id"}},
+	bulk.ItemsTable:   {[]*tables.Table{tables.Items}, []string{"item_type", "item_id", "owner_id", "visibility", "state", "counts"}},
+	bulk.BlocksTable:  {[]*tables.Table{tables.Blocks, tables.ItemBlocks}, []string{"blocker_id", "item_type", "item_id", "blocked_id"}},
+	bulk.FollowsTable: {[]*tables.Table{tables.Follows}, []string{"follower_id", "followee_id"}},
 }
 
 // CatalogPages returns the rows of a table that follow a key, or its first rows for nil. An empty page ends the table.
@@ -34,14 +34,14 @@ type CatalogPages = func(ctx context.Context, table string, after *tables.Row) (
 
 // Catalog writes all items, blocks or follows as CSV or JSON Lines, and returns their number. It uses only the Format,
 // Types and IDs of c. After an error other than [ErrLostIDs], the output is unusable.
-func Catalog(ctx context.Context, pages CatalogPages, kind bulk.Table, out io.Writer, c Config) (n int64, err error) {
+func Catalog(ctx context.Context, pages CatalogPages, kind bulk.CatalogTable, out io.Writer, c Config) (n int64, err error) {
 	catalog, ok := catalogs[kind]
 	if !ok || (c.Format != CSV && c.Format != JSONL) {
 		return 0, likes.Errorf(likes.ErrInvalid, "%s cannot be written as %s", kind, c.Format)
 	}
 
 	e := catalogEncoder{Config: c, columns: catalog.columns}
-	if kind == bulk.Items {
+	if kind == bulk.ItemsTable {
 		if err := e.addItemColumns(ctx, pages); err != nil {
 			return 0, err
 		}

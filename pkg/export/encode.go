@@ -22,7 +22,7 @@ type row struct {
 	// These names never contain characters that need escaping in CSV.
 	itemType, counter string
 	// name is the user's pseudonym. It is set only if the export uses pseudonyms, in which case edge.User is 0.
-	name pseudonym.Name
+	name pseudonym.Pseudonym
 	// user and item hold the text ids. They are empty if the ids are integers.
 	user, item string
 }

@@ -103,7 +103,7 @@ func (e *Export) walk(ctx context.Context) error {
 		e.estimate.Store(n)
 	}
 
-	return readahead.Walk(ctx, e.walker, c, 0, func(page []likes.Member) error { return e.write(ctx, page) })
+	return readahead.ScanEdges(ctx, e.walker, c, 0, func(page []likes.Member) error { return e.write(ctx, page) })
 }
 
 // user exports the edges of the user in Config.User, one counter at a time.

@@ -27,7 +27,7 @@ const maxSortRows = 1 << 17
 // line. Each item's rows are therefore sorted by pseudonym, in chunks of limited size.
 type pseudonyms struct {
 	out    sink
-	namer  *pseudonym.Namer
+	namer  *pseudonym.Pseudonymizer
 	exact  bool
 	window int
 	held   []row // rows waiting to be sorted, all for the same item

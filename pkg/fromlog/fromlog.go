@@ -311,7 +311,7 @@ func (s *Stores) Left(ctx context.Context, ends []store.LogBounds) (left int64, 
 	for c := range next {
 		for p, bounds := range ends {
 			if s.layout(len(ends)).Holds(&s.Slots, c, p) {
-				left += backlog.Records(bounds, next[c][p])
+				left += backlog.Unapplied(bounds, next[c][p])
 			}
 		}
 	}

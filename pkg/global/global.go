@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Count is a counter's absolute value in one region.
-type Count struct {
+// RegionCount is a counter's absolute value in one region.
+type RegionCount struct {
 	store.Key
 	Region     string
 	N, Version int64
@@ -19,17 +19,17 @@ type Count struct {
 	At time.Time
 }
 
-// Store holds the current counts, and their earlier versions as an audit trail. All writes are safe to repeat.
-type Store interface {
+// GlobalCounts holds the current counts, and their earlier versions as an audit trail. All writes are safe to repeat.
+type GlobalCounts interface {
 	// SchemaUp creates any missing tables.
 	SchemaUp(ctx context.Context) error
 	// Put saves the given counts, which must have distinct keys.
-	Put(ctx context.Context, counts []Count) error
+	Put(ctx context.Context, counts []RegionCount) error
 	// Get returns the counter's value in every region, sorted by region name.
-	Get(ctx context.Context, k store.Key) ([]Count, error)
+	Get(ctx context.Context, k store.Key) ([]RegionCount, error)
 	// Record adds counts to the audit trail, and keeps them for at least the given duration.
-	Record(ctx context.Context, counts []Count, keep time.Duration) error
+	Record(ctx context.Context, counts []RegionCount, keep time.Duration) error
 	// Versions returns the most recent versions of a region's counter from the audit trail, newest first.
-	Versions(ctx context.Context, k store.Key, region string, limit int) ([]Count, error)
+	Versions(ctx context.Context, k store.Key, region string, limit int) ([]RegionCount, error)
 	Close() error
 }

@@ -16,7 +16,7 @@ import (
 
 // putItem answers PUT /v1/items.
 func (a *API) putItem(ctx context.Context, c *call) error {
-	row, err := c.decoder().catalogRow(bulk.Items)
+	row, err := c.decoder().catalogRow(bulk.ItemsTable)
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (a *API) deleteItem(ctx context.Context, c *call) error {
 
 // changeItem stores a change of an item and of its topic, and responds with the item as it is now.
 func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange, topic *string) error {
-	if _, ok := a.cfg.Catalog.(bulk.Writer); topic != nil && !ok {
+	if _, ok := a.cfg.Catalog.(bulk.CatalogWriter); topic != nil && !ok {
 		return likes.Errorf(likes.ErrInvalid, "topic: this service stores no topics")
 	}
 	current, changed, added, err := a.storeItem(ctx, c, change)
@@ -111,7 +111,7 @@ func (a *API) storeItem(ctx context.Context, c *call, change store.ItemChange) (
 		*owner = owners[0]
 		text, tried := c.names.known[ids.Items][int64(change.Item.ID)], change
 		if tried.Item.ID, added, err = adder.AddItem(ctx, text, change); added || err != nil {
-			a.invalidate(bulk.Items, err, bulk.Row{Item: tried.Item})
+			a.invalidate(bulk.ItemsTable, err, bulk.CatalogRow{Item: tried.Item})
 			c.names.remember(ids.Items, int64(tried.Item.ID), text)
 			return tried.Over(now), added, added, err
 		}
@@ -120,23 +120,23 @@ func (a *API) storeItem(ctx context.Context, c *call, change store.ItemChange) (
 		return now, false, false, err
 	}
 	now, changed, err = a.cfg.Catalog.PutItem(ctx, change)
-	a.invalidate(bulk.Items, err, bulk.Row{Item: change.Item, Level: change.Level, State: change.State, HideCounts: change.HideCounts})
+	a.invalidate(bulk.ItemsTable, err, bulk.CatalogRow{Item: change.Item, Level: change.Level, State: change.State, HideCounts: change.HideCounts})
 	return now, changed, false, err
 }
 
 // invalidate drops the cached rows that a write may have changed. A write that an outage has refused has changed nothing,
 // and must not cost visitors the last known rows.
-func (a *API) invalidate(table bulk.Table, outcome error, rows ...bulk.Row) {
+func (a *API) invalidate(table bulk.CatalogTable, outcome error, rows ...bulk.CatalogRow) {
 	refused := errors.Is(outcome, likes.ErrUnavailable) && !errors.Is(outcome, likes.ErrUncertain)
 	if !refused {
-		bulk.Batch{Table: table, Rows: rows}.Invalidate(a.cfg.Guard)
+		bulk.CatalogBatch{Table: table, Rows: rows}.Invalidate(a.cfg.Guard)
 	}
 }
 
 // changeTopic sets an item's topic unless it is nil, and returns the current one. An item that was just added has none.
 func (a *API) changeTopic(ctx context.Context, item likes.Item, topic *string, added bool) (now string, changed bool, err error) {
-	if w, ok := a.cfg.Catalog.(bulk.Writer); ok && topic != nil {
-		result, err := w.WriteCatalog(ctx, bulk.Batch{Table: bulk.Topics, Rows: []bulk.Row{{Item: item, Topic: topic}}})
+	if w, ok := a.cfg.Catalog.(bulk.CatalogWriter); ok && topic != nil {
+		result, err := w.WriteCatalog(ctx, bulk.CatalogBatch{Table: bulk.Topics, Rows: []bulk.CatalogRow{{Item: item, Topic: topic}}})
 		return *topic, result.Changed > 0, err
 	}
 	if a.cfg.Topic != nil && !added {
@@ -174,7 +174,7 @@ func countsName(hide bool) string {
 }
 
 // relation returns the handler of PUT and DELETE on /v1/blocks and /v1/follows.
-func (a *API) relation(table bulk.Table, on bool) func(context.Context, *call) error {
+func (a *API) relation(table bulk.CatalogTable, on bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
 		row, err := c.decoder().catalogRow(table)
 		if err == nil {
@@ -184,7 +184,7 @@ func (a *API) relation(table bulk.Table, on bool) func(context.Context, *call) e
 			return err
 		}
 		var changed bool
-		if table == bulk.Blocks {
+		if table == bulk.BlocksTable {
 			changed, err = a.cfg.Catalog.PutBlock(ctx, row.Block(), on)
 		} else {
 			changed, err = a.cfg.Catalog.PutFollow(ctx, row.Follow(), on)

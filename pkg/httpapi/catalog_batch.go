@@ -8,9 +8,9 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// catalogBatch returns the handler of a batch route. The route responds with 404 unless the catalog implements [bulk.Writer].
-func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error {
-	w, ok := a.cfg.Catalog.(bulk.Writer)
+// catalogBatch returns the handler of a batch route. The route responds with 404 unless the catalog implements [bulk.CatalogWriter].
+func (a *API) catalogBatch(table bulk.CatalogTable) func(context.Context, *call) error {
+	w, ok := a.cfg.Catalog.(bulk.CatalogWriter)
 	if !ok {
 		return refuse(errRoute).serve
 	}
@@ -38,8 +38,8 @@ func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error 
 
 // resolveRows converts text ids to keys. If mode is Create, it handles only the rows to add. Otherwise
 // it handles only the rows to remove.
-func (c *call) resolveRows(ctx context.Context, mode ids.Mode, rows []bulk.Row) error {
-	var chosen []*bulk.Row
+func (c *call) resolveRows(ctx context.Context, mode ids.Mode, rows []bulk.CatalogRow) error {
+	var chosen []*bulk.CatalogRow
 	var users []likes.UserID
 	var items []likes.Item
 	for i, r := range rows {

@@ -119,7 +119,7 @@ func FuzzDecodeCatalog(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		for table := range catalogShapes {
 			row, err := decoderOf(body).catalogRow(table)
-			got := map[bulk.Table]any{bulk.Items: row.ItemChange(), bulk.Blocks: row.Block(), bulk.Follows: row.Follow()}[table]
+			got := map[bulk.CatalogTable]any{bulk.ItemsTable: row.ItemChange(), bulk.BlocksTable: row.Block(), bulk.FollowsTable: row.Follow()}[table]
 			if err != nil {
 				require.ErrorIs(t, err, likes.ErrInvalid)
 				continue

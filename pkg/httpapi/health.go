@@ -16,13 +16,13 @@ type Health struct {
 	Tier int
 
 	log      *slog.Logger
-	ladder   *ladder.Ladder
+	ladder   *ladder.Monitor
 	stopping atomic.Bool
 	warming  atomic.Bool
 }
 
 // NewHealth returns the health checks for a process. l supplies the state of the backends, and may be nil.
-func NewHealth(log *slog.Logger, l *ladder.Ladder) *Health { return &Health{log: log, ladder: l} }
+func NewHealth(log *slog.Logger, l *ladder.Monitor) *Health { return &Health{log: log, ladder: l} }
 
 // Mode returns the current degradation mode.
 func (h *Health) Mode() ladder.Mode { return h.ladder.Mode() }

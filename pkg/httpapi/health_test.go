@@ -32,7 +32,7 @@ func ask(tb testing.TB, h http.Handler, path string) (int, string) {
 }
 
 // backends returns a full set of backends. Those named in away are down.
-func backends(t *testing.T, vital bool, away func(name string) bool) *ladder.Ladder {
+func backends(t *testing.T, vital bool, away func(name string) bool) *ladder.Monitor {
 	t.Helper()
 	var all []*ladder.Backend
 	for name, role := range map[string]ladder.Role{"postgres": ladder.Primary, "redis": ladder.Cache, "replica": ladder.Replica} {
@@ -48,7 +48,7 @@ func backends(t *testing.T, vital bool, away func(name string) bool) *ladder.Lad
 		require.NoError(t, err)
 		all = append(all, b)
 	}
-	l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Spool: pending(0), Log: slog.New(slog.DiscardHandler)}, all...)
+	l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Spool: pending(0), Log: slog.New(slog.DiscardHandler)}, all...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.Close(t.Context())) })
 	return l
@@ -135,7 +135,7 @@ func TestReadyz_WhatIsExcludedDoesNotCount(t *testing.T) {
 }
 
 func TestReadyz_ASpoolThatIsNotEmptyIsNamed(t *testing.T) {
-	l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Spool: pending(3), Log: slog.New(slog.DiscardHandler)})
+	l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Spool: pending(3), Log: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, l.Close(t.Context())) }()
 	code, body := ask(t, NewAdmin(NewHealth(slog.New(slog.DiscardHandler), l)), "/readyz")
@@ -159,7 +159,7 @@ func TestReadyz_AFullSpoolCountsWhileItIsNeeded(t *testing.T) {
 		require.NoError(t, err)
 		for n, want := range map[pending]int{full - 1: 200, full: 503} {
 			down.Store(false)
-			l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Spool: n, Log: slog.New(slog.DiscardHandler)}, b)
+			l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Spool: n, Log: slog.New(slog.DiscardHandler)}, b)
 			require.NoError(t, err)
 			mux := NewAdmin(NewHealth(slog.New(slog.DiscardHandler), l))
 			code, body := ask(t, mux, "/readyz")

@@ -150,9 +150,9 @@ func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, view
 		if len(shown) > l.limit {
 			shown = shown[:l.limit]
 			if l.latest {
-				return shown, cursor.Latest(likes.Edge{Counter: l.counter, Item: item}, shown[l.limit-1]), nil
+				return shown, cursor.LatestCursor(likes.Edge{Counter: l.counter, Item: item}, shown[l.limit-1]), nil
 			}
-			return shown, cursor.Likers(l.counter, item, shown[l.limit-1].Edge.User), nil
+			return shown, cursor.LikersCursor(l.counter, item, shown[l.limit-1].Edge.User), nil
 		}
 		if more == "" {
 			return shown, "", nil
@@ -219,9 +219,9 @@ func (a *API) shownLikes(ctx context.Context, c *call, l listing, user likes.Use
 	shown = shown[:l.limit]
 	last := shown[l.limit-1]
 	if l.latest {
-		return shown, cursor.Latest(likes.Edge{Counter: l.counter, User: user}, last), nil
+		return shown, cursor.LatestCursor(likes.Edge{Counter: l.counter, User: user}, last), nil
 	}
-	return shown, cursor.LikedBy(l.counter, user, last.Edge.Item), nil
+	return shown, cursor.LikedByCursor(l.counter, user, last.Edge.Item), nil
 }
 
 // visibleLikes reads one page of a user's likes, and drops the items that the user may not see.

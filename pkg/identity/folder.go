@@ -22,11 +22,11 @@ type Served struct {
 	Secret string `json:"secret_fingerprint,omitempty"`
 }
 
-// RecordIn returns the path of a folder's record.
-func RecordIn(folder string) string { return filepath.Join(folder, "store.json") }
+// ServedIn returns the path of a folder's record.
+func ServedIn(folder string) string { return filepath.Join(folder, "store.json") }
 
-// Embedded returns the record for a folder that serves its own SQLite file.
-func Embedded(folder, id string, secret []byte) Served {
+// ServedEmbedded returns the record for a folder that serves its own SQLite file.
+func ServedEmbedded(folder, id string, secret []byte) Served {
 	if !secretInEnvironment(folder) {
 		return Served{ID: id}
 	}
@@ -39,15 +39,15 @@ func secretInEnvironment(folder string) bool {
 
 // LastServed returns a folder's record, which is zero until a server has written it.
 func LastServed(folder string) (s Served, err error) {
-	if _, err := os.Stat(RecordIn(folder)); err != nil {
+	if _, err := os.Stat(ServedIn(folder)); err != nil {
 		return s, nil //nolint:nilerr // whoever needs a folder that is out of reach reports that, with better advice
 	}
-	text, err := os.ReadFile(RecordIn(folder))
+	text, err := os.ReadFile(ServedIn(folder))
 	if err != nil {
 		return s, datadir.ForOwner(err)
 	}
 	if err := json.Unmarshal(text, &s); err != nil {
-		return s, fmt.Errorf("read %s: %w; it holds no data, so delete it if it is damaged", RecordIn(folder), err)
+		return s, fmt.Errorf("read %s: %w; it holds no data, so delete it if it is damaged", ServedIn(folder), err)
 	}
 	return s, nil
 }
@@ -61,7 +61,7 @@ func (s Served) Record(folder string) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(RecordIn(folder), append(text, '\n'), 0o600)
+	return atomicfile.Write(ServedIn(folder), append(text, '\n'), 0o600)
 }
 
 // CheckSecret fails if a folder was served with LIKECTL_SECRET, and this process would fall back to another secret.

@@ -12,12 +12,12 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Note names the note with the identity that [Renew] has made. Whatever moves a store's key must move this note too.
-const Note = "identity"
+// IdentityNote names the note with the identity that [RenewIdentity] has made. Whatever moves a store's key must move this note too.
+const IdentityNote = "identity"
 
-// Of returns the identity of the store whose first database is db.
-func Of(ctx context.Context, db tables.Store) (string, error) {
-	renewed, err := db.Note(ctx, Note)
+// Identity returns the identity of the store whose first database is db.
+func Identity(ctx context.Context, db tables.Store) (string, error) {
+	renewed, err := db.Note(ctx, IdentityNote)
 	if err != nil || renewed != "" {
 		return renewed, err
 	}
@@ -28,16 +28,16 @@ func Of(ctx context.Context, db tables.Store) (string, error) {
 	return datadir.Fingerprint(key[:]), nil
 }
 
-// Renew gives a store an identity that no copy of it has.
-func Renew(ctx context.Context, db tables.Store) error {
-	return db.SetNote(ctx, Note, datadir.Fingerprint([]byte(rand.Text())))
+// RenewIdentity gives a store an identity that no copy of it has.
+func RenewIdentity(ctx context.Context, db tables.Store) error {
+	return db.SetNote(ctx, IdentityNote, datadir.Fingerprint([]byte(rand.Text())))
 }
 
-// Copy passes a renewed identity on to a store that has adopted the other's key.
-func Copy(ctx context.Context, from, to tables.Store) error {
-	renewed, err := from.Note(ctx, Note)
+// CopyIdentity passes a renewed identity on to a store that has adopted the other's key.
+func CopyIdentity(ctx context.Context, from, to tables.Store) error {
+	renewed, err := from.Note(ctx, IdentityNote)
 	if err != nil {
 		return err
 	}
-	return to.SetNote(ctx, Note, renewed)
+	return to.SetNote(ctx, IdentityNote, renewed)
 }

@@ -56,7 +56,7 @@ func (s Served) embedded() bool { return s.ID != "" && s.Postgres == "" }
 // traceOfDatabase returns the path of a file that shows that the folder has had an SQLite database, or "".
 func (s Served) traceOfDatabase(folder string) string {
 	if s.embedded() {
-		return RecordIn(folder)
+		return ServedIn(folder)
 	}
 	for _, name := range embeddedTraces {
 		path := filepath.Join(folder, name)
@@ -73,7 +73,7 @@ func CheckStore(ctx context.Context, folder string, db tables.Store) error {
 	if err != nil || !last.embedded() {
 		return err
 	}
-	id, err := Of(ctx, db)
+	id, err := Identity(ctx, db)
 	if err != nil {
 		return err
 	}

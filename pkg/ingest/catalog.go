@@ -14,7 +14,7 @@ import (
 // catalogRow is an item, a block or a follow. Until the row is written, Row holds temporary numbers (handles) in
 // place of text ids.
 type catalogRow struct {
-	bulk.Row
+	bulk.CatalogRow
 	item, user, target string // the text ids
 }
 
@@ -29,14 +29,14 @@ func (r *Reader) catalogRow() (row catalogRow, err error) {
 		row.Item.Type, itemErr = r.itemType(r.fields[itemType])
 	}
 	switch r.config.Table {
-	case bulk.Items, bulk.Topics:
+	case bulk.ItemsTable, bulk.Topics:
 		row.User, row.user, userErr = optionalID[likes.UserID](r, ownerID)
-		restErr = r.itemSettings(&row.Row)
-	case bulk.Blocks:
+		restErr = r.itemSettings(&row.CatalogRow)
+	case bulk.BlocksTable:
 		row.User, row.user, userErr = optionalID[likes.UserID](r, blockerID)
 		row.Target, row.target, targetErr = optionalID[likes.UserID](r, blockedID)
 		row.Remove, restErr = r.removes()
-	case bulk.Follows:
+	case bulk.FollowsTable:
 		row.User, row.user, userErr = optionalID[likes.UserID](r, followerID)
 		row.Target, row.target, targetErr = optionalID[likes.UserID](r, followeeID)
 		row.Remove, restErr = r.removes()
@@ -46,7 +46,7 @@ func (r *Reader) catalogRow() (row catalogRow, err error) {
 			return row, fmt.Errorf("%v is missing", f)
 		}
 	}
-	return row, cmp.Or(itemErr, userErr, targetErr, restErr, r.config.Table.Check(row.Row))
+	return row, cmp.Or(itemErr, userErr, targetErr, restErr, r.config.Table.Check(row.CatalogRow))
 }
 
 // observeItem counts the valid rows that the user must hear about, because they delete an item or may leave it public.
@@ -77,7 +77,7 @@ func optionalID[T ~int64](r *Reader, f field) (T, string, error) {
 	return T(id), r.texts[f.kind()], nil
 }
 
-func (r *Reader) itemSettings(row *bulk.Row) error {
+func (r *Reader) itemSettings(row *bulk.CatalogRow) error {
 	level, levelErr := r.choice(itemVisibility, "public", "followers", "private")
 	state, stateErr := r.choice(itemState, "live", "hidden", "deleted")
 	counts, countsErr := r.choice(itemCounts, "shown", "hidden")

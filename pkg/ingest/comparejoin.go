@@ -34,7 +34,7 @@ func (j *join) run(ctx context.Context) error {
 	}
 
 	for _, s := range j.sortedScopes() {
-		err := readahead.Walk(ctx, j.store, s.counter, s.itemType, func(page []likes.Member) error { return j.mergePage(ctx, page) })
+		err := readahead.ScanEdges(ctx, j.store, s.counter, s.itemType, func(page []likes.Member) error { return j.mergePage(ctx, page) })
 		if err != nil {
 			return err
 		}

@@ -56,22 +56,22 @@ func (f field) String() string {
 func (f field) isUsed() bool { return f != noField && f < firstWatched }
 
 // tableFields lists the fields of each kind of input. The key "" stands for a table of likes.
-var tableFields = map[bulk.Table]struct{ all, required []field }{
-	"":           {[]field{userID, itemType, itemID, action, likedAt, counter, count}, []field{userID, itemID}},
-	bulk.Items:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts, itemTopic, itemLocked}, []field{itemID}},
-	bulk.Blocks:  {[]field{blockerID, itemType, itemID, blockedID, action}, []field{blockedID}},
-	bulk.Follows: {[]field{followerID, followeeID, action}, []field{followerID, followeeID}},
+var tableFields = map[bulk.CatalogTable]struct{ all, required []field }{
+	"":                {[]field{userID, itemType, itemID, action, likedAt, counter, count}, []field{userID, itemID}},
+	bulk.ItemsTable:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts, itemTopic, itemLocked}, []field{itemID}},
+	bulk.BlocksTable:  {[]field{blockerID, itemType, itemID, blockedID, action}, []field{blockedID}},
+	bulk.FollowsTable: {[]field{followerID, followeeID, action}, []field{followerID, followeeID}},
 }
 
 // ParseTable returns the value of [ReaderConfig.Table] for a name, or ErrInvalid.
-func ParseTable(name string) (bulk.Table, error) {
+func ParseTable(name string) (bulk.CatalogTable, error) {
 	if name == "likes" {
 		return "", nil
 	}
-	if _, ok := tableFields[bulk.Table(name)]; !ok {
+	if _, ok := tableFields[bulk.CatalogTable(name)]; !ok {
 		return "", likes.Errorf(likes.ErrInvalid, "%q is unknown, want likes, items, blocks or follows", name)
 	}
-	return bulk.Table(name), nil
+	return bulk.CatalogTable(name), nil
 }
 
 // fieldNamed returns the field with the given name, or noField.

@@ -17,7 +17,7 @@ type itemRun struct {
 }
 
 type itemRow struct {
-	bulk.Row
+	bulk.CatalogRow
 	line int64
 }
 
@@ -28,7 +28,7 @@ const itemRowBytes = 96
 // the store refuses ends before it has stored a whole run's text ids.
 func (i *Import) sortsItem() bool {
 	reading := &i.reader.config
-	sorted := i.config.Run > 0 && reading.Table == bulk.Items && reading.Text.Any()
+	sorted := i.config.Run > 0 && reading.Table == bulk.ItemsTable && reading.Text.Any()
 	return sorted && i.Lines() > int64(i.config.Batch)
 }
 
@@ -42,7 +42,7 @@ func (i *Import) collectItem(ctx context.Context) error {
 		row.User = likes.UserID(i.runNames.add(ids.Users, row.user))
 	}
 	r := &i.itemRun
-	r.rows = append(r.rows, itemRow{row.Row, i.reader.Line()})
+	r.rows = append(r.rows, itemRow{row.CatalogRow, i.reader.Line()})
 	r.bytes += itemRowBytes
 	if row.Topic != nil {
 		r.bytes += len(*row.Topic)
@@ -87,7 +87,7 @@ func (i *Import) writeItems(ctx context.Context, rows []*itemRow) error {
 			return err
 		}
 		for _, r := range part {
-			c.rows = append(c.rows, catalogRow{Row: r.Row})
+			c.rows = append(c.rows, catalogRow{CatalogRow: r.CatalogRow})
 		}
 		if err := i.flushCatalog(ctx, i.config.Lanes-1); err != nil {
 			return err

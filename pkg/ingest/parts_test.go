@@ -57,14 +57,14 @@ func (s *slowStore) setTotals(_ context.Context, totals []store.StartingTotal) (
 	return slices.Repeat([]bool{true}, len(totals)), nil
 }
 
-func (s *slowStore) WriteCatalog(_ context.Context, b bulk.Batch) (bulk.Result, error) {
+func (s *slowStore) WriteCatalog(_ context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
 	if err := s.work(len(b.Rows)); err != nil {
-		return bulk.Result{}, err
+		return bulk.CatalogResult{}, err
 	}
 	for _, row := range b.Rows {
 		s.items = append(s.items, row.Item.ID)
 	}
-	return bulk.Result{Changed: len(b.Rows)}, nil
+	return bulk.CatalogResult{Changed: len(b.Rows)}, nil
 }
 
 // slowKeys gives each text id the number that it spells.
@@ -106,10 +106,10 @@ func TestASlowStoreGetsSmallerBatches(t *testing.T) {
 
 func TestASlowStoreGetsSmallerBatchesOfItemsTotalsAndTextIDs(t *testing.T) {
 	for name, input := range map[string]struct {
-		table       bulk.Table
+		table       bulk.CatalogTable
 		header, end string
 	}{
-		"items":  {bulk.Items, "item_id,visibility\n", ",private\n"},
+		"items":  {bulk.ItemsTable, "item_id,visibility\n", ",private\n"},
 		"totals": {"", "item_id,counter,count\n", ",views,5\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -134,7 +134,7 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 	if err != nil {
 		return nil, err
 	}
-	if s.table == bulk.Items {
+	if s.table == bulk.ItemsTable {
 		buf = bufio.NewReaderSize(buf, maxItemRow)
 	}
 	if err := checkNotDump(buf); err != nil {

@@ -16,7 +16,7 @@ func TestAParquetListIsNotCutToItsLastValue(t *testing.T) {
 		Others []string `parquet:"others"`
 	}
 	c := config()
-	c.Table, c.ItemType = bulk.Items, "post"
+	c.Table, c.ItemType = bulk.ItemsTable, "post"
 	r, err := OpenReader(strings.NewReader(parquetFile(t, row{1, []string{"go", "sql"}, nil}, row{2, []string{"go"}, []string{"a", "b"}})), c)
 	require.NoError(t, err)
 	_, err = r.Next()

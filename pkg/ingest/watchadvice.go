@@ -33,7 +33,7 @@ func (s *schema) advice(w *watched, value []byte) string {
 	name := fold(w.name)
 	var advice string
 	switch {
-	case s.table == bulk.Items:
+	case s.table == bulk.ItemsTable:
 		advice = s.itemAdvice(w, value)
 	case s.table != "", w.meaning == withdrawn:
 		advice = where

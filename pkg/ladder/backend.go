@@ -38,7 +38,7 @@ type BackendConfig struct {
 	NodeMeans string
 }
 
-// Backend is the circuit breaker for one backend. After an outage, a successful probe by the [Ladder] closes the
+// Backend is the circuit breaker for one backend. After an outage, a successful probe by the [Monitor] closes the
 // breaker again. A Backend is safe for concurrent use.
 type Backend struct {
 	cfg     BackendConfig
@@ -49,7 +49,7 @@ type Backend struct {
 	last    atomic.Pointer[error] // the last failure; panics are not recorded
 	changed atomic.Bool           // a state change is not yet reported to the ladder
 	opened  atomic.Uint64         // number of times that the breaker has opened
-	ladder  atomic.Pointer[Ladder]
+	ladder  atomic.Pointer[Monitor]
 
 	probing chan error // result of the running probe, or nil; used only by the prober
 }

@@ -236,7 +236,7 @@ func TestBackend_OneNodeIsNamedAndOpensNoBreaker(t *testing.T) {
 		c.NodesDown = func() map[string]time.Time { return map[string]time.Time{"broker-2": since} }
 		c.NodeMeans = "its likes are spooled"
 	})
-	l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler)}, b)
+	l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler)}, b)
 	require.NoError(t, err)
 	require.NoError(t, l.Close(t.Context()))
 	for range 20 {

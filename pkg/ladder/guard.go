@@ -2,8 +2,8 @@ package ladder
 
 import "context"
 
-// Guard is a circuit breaker for one backend. [Backend] implements it.
-type Guard interface {
+// Breaker is a circuit breaker for one backend. [Backend] implements it.
+type Breaker interface {
 	// Do runs step once with a timeout, or returns ErrUnavailable immediately if
 	// the backend is down. Only ErrUnavailable and ErrUncertain count as backend
 	// failures.
@@ -12,21 +12,21 @@ type Guard interface {
 	Up() bool
 }
 
-var _ Guard = (*Backend)(nil)
+var _ Breaker = (*Backend)(nil)
 
 // Trusted is a Guard that always lets requests through.
 type Trusted struct{}
 
-var _ Guard = Trusted{}
+var _ Breaker = Trusted{}
 
-// Do implements [Guard].
+// Do implements [Breaker].
 func (Trusted) Do(ctx context.Context, step func(context.Context) error) error { return step(ctx) }
 
-// Up implements [Guard].
+// Up implements [Breaker].
 func (Trusted) Up() bool { return true }
 
 // OrTrusted returns g, or [Trusted] if g is nil.
-func OrTrusted(g Guard) Guard {
+func OrTrusted(g Breaker) Breaker {
 	if g == nil {
 		return Trusted{}
 	}

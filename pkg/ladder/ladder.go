@@ -5,7 +5,7 @@
 // [Policy]. After several consecutive failures the backend counts as down, and calls fail immediately. Only probes
 // test for recovery, so user requests never wait for a backend that is down.
 //
-// A [Ladder] runs the probes and selects one of five modes. It degrades
+// A [Monitor] runs the probes and selects one of five modes. It degrades
 // immediately but recovers only after a stable period, so a flapping backend
 // does not make the mode flap.
 package ladder
@@ -23,7 +23,7 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Settle is the default for [Config.Settle].
+// Settle is the default for [MonitorConfig.Settle].
 const Settle = time.Second
 
 // Spool describes the on-disk queue of operations that were accepted during an outage. Its methods must return
@@ -37,19 +37,19 @@ type Spool interface {
 	Full() bool
 }
 
-// Config configures a ladder. Spool and Observe are optional.
-type Config struct {
+// MonitorConfig configures a ladder. Spool and Observe are optional.
+type MonitorConfig struct {
 	// Settle is how long the backends must stay recovered before the mode improves.
 	Settle time.Duration
 	Spool  Spool
 	// Observe is called for every mode change, in order. It must return quickly
 	// and must not call Status.
-	Observe func(Change)
+	Observe func(ModeChange)
 	Log     *slog.Logger
 }
 
-// Change is a change of the mode.
-type Change struct {
+// ModeChange is a change of the mode.
+type ModeChange struct {
 	From, To Mode
 	// Away lists the names of the backends that are down.
 	Away []string
@@ -57,12 +57,12 @@ type Change struct {
 	Lasted time.Duration
 }
 
-// Ladder tracks a process's backends and degradation mode. It is safe for concurrent use. A nil Ladder has no backends
+// Monitor tracks a process's backends and degradation mode. It is safe for concurrent use. A nil Monitor has no backends
 // and is in full operation.
-type Ladder struct {
-	others atomic.Pointer[func() []BackendStatus] // see [Ladder.AlsoReport]
+type Monitor struct {
+	others atomic.Pointer[func() []BackendStatus] // see [Monitor.AlsoReport]
 
-	cfg      Config
+	cfg      MonitorConfig
 	backends []*Backend
 	stop     context.CancelFunc
 	probes   sync.WaitGroup
@@ -77,15 +77,15 @@ type Ladder struct {
 	closed  bool
 }
 
-// Start probes all backends concurrently, then keeps probing until Close. An
+// StartMonitor probes all backends concurrently, then keeps probing until Close. An
 // unreachable backend is marked as down. The only error is ErrInvalid, for a
 // bad configuration.
-func Start(ctx context.Context, cfg Config, backends ...*Backend) (*Ladder, error) {
+func StartMonitor(ctx context.Context, cfg MonitorConfig, backends ...*Backend) (*Monitor, error) {
 	if cfg.Settle <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "settle %v, want more than 0", cfg.Settle)
 	}
 	now := time.Now()
-	l := &Ladder{cfg: cfg, backends: backends, since: now, known: make([]*state, len(backends))}
+	l := &Monitor{cfg: cfg, backends: backends, since: now, known: make([]*state, len(backends))}
 	for i, b := range backends {
 		if slices.ContainsFunc(backends[:i], func(o *Backend) bool { return o.Name() == b.Name() }) {
 			return nil, likes.Errorf(likes.ErrInvalid, "two backends are called %q", b.Name())
@@ -118,7 +118,7 @@ func (b *Backend) watch(ctx context.Context) {
 }
 
 // Close stops the probes. It does not change the state of the circuit breakers.
-func (l *Ladder) Close(context.Context) error {
+func (l *Monitor) Close(context.Context) error {
 	l.stop()
 	l.mu.Lock()
 	l.closed = true
@@ -129,7 +129,7 @@ func (l *Ladder) Close(context.Context) error {
 }
 
 // Mode returns the mode. It costs one atomic load.
-func (l *Ladder) Mode() Mode {
+func (l *Monitor) Mode() Mode {
 	if l == nil {
 		return Full
 	}
@@ -137,7 +137,7 @@ func (l *Ladder) Mode() Mode {
 }
 
 // update logs backend changes and recomputes the mode.
-func (l *Ladder) update() {
+func (l *Monitor) update() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.closed {
@@ -147,7 +147,7 @@ func (l *Ladder) update() {
 }
 
 // logChanges logs the backends that went down or recovered.
-func (l *Ladder) logChanges() {
+func (l *Monitor) logChanges() {
 	for i, b := range l.backends {
 		was, is := l.known[i], b.state.Load()
 		l.known[i] = is
@@ -163,7 +163,7 @@ func (l *Ladder) logChanges() {
 // wanted computes the mode from the states of the backends. A role is up if all its backends are up, with two
 // exceptions. For the Replica role, one backend is enough. If only some backends of a partitioned role are down,
 // the mode degrades only to ReadOnly.
-func (l *Ladder) wanted() Mode {
+func (l *Monitor) wanted() Mode {
 	var away, up, partAway, partUp Role
 	for i, b := range l.backends {
 		switch isAway := l.known[i].err != nil; {
@@ -186,8 +186,8 @@ func (l *Ladder) wanted() Mode {
 	return mode
 }
 
-// move switches to a worse mode immediately. It switches to a better mode only after Config.Settle has passed.
-func (l *Ladder) move(to Mode) {
+// move switches to a worse mode immediately. It switches to a better mode only after MonitorConfig.Settle has passed.
+func (l *Monitor) move(to Mode) {
 	switch now := l.Mode(); {
 	case to > now:
 		l.cancelRecovery()
@@ -213,16 +213,16 @@ func (l *Ladder) move(to Mode) {
 	}
 }
 
-func (l *Ladder) cancelRecovery() {
+func (l *Monitor) cancelRecovery() {
 	if l.waiting != nil {
 		l.waiting.Stop()
 	}
 	l.waiting, l.due = nil, 0
 }
 
-func (l *Ladder) setMode(to Mode) {
+func (l *Monitor) setMode(to Mode) {
 	now := time.Now()
-	c := Change{From: l.Mode(), To: to, Lasted: now.Sub(l.since)}
+	c := ModeChange{From: l.Mode(), To: to, Lasted: now.Sub(l.since)}
 	for i, b := range l.backends {
 		if l.known[i].err != nil {
 			c.Away = append(c.Away, b.Name())

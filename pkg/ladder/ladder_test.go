@@ -22,14 +22,14 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // start starts a ladder that ends with the test, within its bubble.
-func start(t *testing.T, backends ...*ladder.Backend) *ladder.Ladder {
+func start(t *testing.T, backends ...*ladder.Backend) *ladder.Monitor {
 	t.Helper()
-	return startWith(t, ladder.Config{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler)}, backends...)
+	return startWith(t, ladder.MonitorConfig{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler)}, backends...)
 }
 
-func startWith(t *testing.T, cfg ladder.Config, backends ...*ladder.Backend) *ladder.Ladder {
+func startWith(t *testing.T, cfg ladder.MonitorConfig, backends ...*ladder.Backend) *ladder.Monitor {
 	t.Helper()
-	l, err := ladder.Start(t.Context(), cfg, backends...)
+	l, err := ladder.StartMonitor(t.Context(), cfg, backends...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.Close(t.Context())) })
 	return l
@@ -97,7 +97,7 @@ func TestLadder_EveryCombinationHasOneModeAndEveryTransitionIsSeen(t *testing.T)
 		f := newFleet(t)
 		seen := map[[2]ladder.Mode]int{}
 		at := ladder.Full
-		l := startWith(t, ladder.Config{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler), Observe: func(c ladder.Change) {
+		l := startWith(t, ladder.MonitorConfig{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler), Observe: func(c ladder.ModeChange) {
 			if c.From != at || c.To == c.From {
 				t.Errorf("from %v to %v in mode %v", c.From, c.To, at)
 			}
@@ -164,13 +164,13 @@ func TestLadder_ABackendThatComesAndGoesDoesNotMakeTheModeDoSo(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		f := newFleet(t)
 		type change struct {
-			ladder.Change
+			ladder.ModeChange
 
 			at time.Time
 		}
 		var mu sync.Mutex
 		var changes []change
-		l := startWith(t, ladder.Config{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler), Observe: func(c ladder.Change) {
+		l := startWith(t, ladder.MonitorConfig{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler), Observe: func(c ladder.ModeChange) {
 			mu.Lock()
 			defer mu.Unlock()
 			changes = append(changes, change{c, time.Now()})
@@ -219,7 +219,7 @@ func steps(t *testing.T) (set func(primary, log error), modes func() []ladder.Mo
 	primary, log := newBackend(t, "primary", ladder.Primary, p.probe), newBackend(t, "log", ladder.Log, l.probe)
 	var mu sync.Mutex
 	var seen []ladder.Mode
-	startWith(t, ladder.Config{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler), Observe: func(c ladder.Change) {
+	startWith(t, ladder.MonitorConfig{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler), Observe: func(c ladder.ModeChange) {
 		mu.Lock()
 		defer mu.Unlock()
 		seen = append(seen, c.To)
@@ -281,7 +281,7 @@ func TestLadder_StatusShowsWhatIsAwaySinceWhenAndWhatItMeans(t *testing.T) {
 		var redis, primary server
 		var worse string
 		log := &logtest.Buffer{}
-		l := startWith(t, ladder.Config{Settle: ladder.Settle, Spool: spooled{}, Log: slog.New(slog.NewTextHandler(log, nil))},
+		l := startWith(t, ladder.MonitorConfig{Settle: ladder.Settle, Spool: spooled{}, Log: slog.New(slog.NewTextHandler(log, nil))},
 			newBackend(t, "redis", ladder.Cache, redis.probe),
 			newBackend(t, "postgres", ladder.Primary, primary.probe, func(c *ladder.BackendConfig) {
 				c.Vital, c.Policy.TripAfter, c.Instead = true, 1, func() string { return worse }
@@ -333,17 +333,17 @@ func TestLadder_StatusShowsWhatIsAwaySinceWhenAndWhatItMeans(t *testing.T) {
 }
 
 func TestLadder_NoneIsInFullOperation(t *testing.T) {
-	var l *ladder.Ladder
+	var l *ladder.Monitor
 	require.Equal(t, ladder.Full, l.Mode())
 	require.True(t, l.Status().Ready())
 }
 
 func TestStart_OutOfRange(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
-	_, err := ladder.Start(t.Context(), ladder.Config{Log: log})
+	_, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Log: log})
 	require.ErrorIs(t, err, likes.ErrInvalid)
 	a, b := newBackend(t, "a", ladder.Cache, ends(nil)), newBackend(t, "a", ladder.Log, ends(nil))
-	_, err = ladder.Start(t.Context(), ladder.Config{Log: log, Settle: 1}, a, b)
+	_, err = ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Log: log, Settle: 1}, a, b)
 	require.ErrorContains(t, err, `two backends are called "a"`)
 }
 

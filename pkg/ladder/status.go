@@ -38,14 +38,14 @@ type BackendStatus struct {
 }
 
 // AlsoReport adds dependencies to the status that have no circuit breaker, and no effect on the mode.
-func (l *Ladder) AlsoReport(others func() []BackendStatus) {
+func (l *Monitor) AlsoReport(others func() []BackendStatus) {
 	if l != nil {
 		l.others.Store(&others)
 	}
 }
 
 // Status returns the present state.
-func (l *Ladder) Status() Status {
+func (l *Monitor) Status() Status {
 	if l == nil {
 		return Status{Mode: Full}
 	}

@@ -58,7 +58,7 @@ func Likers(ctx context.Context, s Store, c likes.Counter, item likes.Item, cur 
 	if err := item.Validate(); err != nil {
 		return nil, "", err
 	}
-	after, err := cursor.ParseLikers(cur, c, item)
+	after, err := cursor.ParseLikersCursor(cur, c, item)
 	if err != nil {
 		return nil, "", err
 	}
@@ -66,7 +66,7 @@ func Likers(ctx context.Context, s Store, c likes.Counter, item likes.Item, cur 
 	if err != nil || len(page) <= limit {
 		return page, "", err
 	}
-	return page[:limit], cursor.Likers(c, item, page[limit-1].Edge.User), nil
+	return page[:limit], cursor.LikersCursor(c, item, page[limit-1].Edge.User), nil
 }
 
 // LikedBy returns a page of the items that a user likes, as described in [likes.Service].
@@ -77,7 +77,7 @@ func LikedBy(ctx context.Context, s Store, c likes.Counter, user likes.UserID, c
 	if err := likes.CheckUser(user); err != nil {
 		return nil, "", err
 	}
-	after, err := cursor.ParseLikedBy(cur, c, user)
+	after, err := cursor.ParseLikedByCursor(cur, c, user)
 	if err != nil {
 		return nil, "", err
 	}
@@ -85,5 +85,5 @@ func LikedBy(ctx context.Context, s Store, c likes.Counter, user likes.UserID, c
 	if err != nil || len(page) <= limit {
 		return page, "", err
 	}
-	return page[:limit], cursor.LikedBy(c, user, page[limit-1].Edge.Item), nil
+	return page[:limit], cursor.LikedByCursor(c, user, page[limit-1].Edge.Item), nil
 }

@@ -8,18 +8,18 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// WriteCatalog implements [bulk.Writer].
-func (s *Service) WriteCatalog(_ context.Context, b bulk.Batch) (bulk.Result, error) {
+// WriteCatalog implements [bulk.CatalogWriter].
+func (s *Service) WriteCatalog(_ context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
 	rows, err := b.Fold()
 	if err != nil {
-		return bulk.Result{}, err
+		return bulk.CatalogResult{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	erased := slices.DeleteFunc(b.Users(), func(u likes.UserID) bool { return s.anyErased([]likes.UserID{u}) == nil })
 	result := b.Result(0, erased)
 	for _, r := range rows {
-		if b.Table == bulk.Items && r.Stores(erased) && s.erased[r.User].Merged {
+		if b.Table == bulk.ItemsTable && r.Stores(erased) && s.erased[r.User].Merged {
 			r.User = 0
 		}
 		r, narrowed := b.Narrow(r, s.catalog.items[r.Item])
@@ -33,11 +33,11 @@ func (s *Service) WriteCatalog(_ context.Context, b bulk.Batch) (bulk.Result, er
 	return result, nil
 }
 
-func (c *catalog) write(table bulk.Table, r bulk.Row, erased bool) (changed bool) {
+func (c *catalog) write(table bulk.CatalogTable, r bulk.CatalogRow, erased bool) (changed bool) {
 	switch table {
-	case bulk.Blocks:
+	case bulk.BlocksTable:
 		return !erased && put(c.blocks, r.Block(), !r.Remove)
-	case bulk.Follows:
+	case bulk.FollowsTable:
 		return !erased && put(c.follows, r.Follow(), !r.Remove)
 	case bulk.Topics:
 		if changed = r.Topic != nil && *r.Topic != c.topics[r.Item]; changed {

@@ -20,7 +20,9 @@ type erasure struct {
 var _ store.People = (*Service)(nil)
 
 // HashUser implements [store.People]. A zero key suffices, since nothing is persisted.
-func (s *Service) HashUser(user likes.UserID) store.UserHash { return userhash.Key{}.Hash(user) }
+func (s *Service) HashUser(user likes.UserID) store.UserHash {
+	return userhash.UserHashKey{}.Hash(user)
+}
 
 // BeginErase implements [store.People].
 func (s *Service) BeginErase(_ context.Context, users []likes.UserID, into likes.UserID) error {

@@ -59,7 +59,7 @@ type Service struct {
 	client    *http.Client
 	inFlight  chan struct{} // a semaphore with one token for each running request
 	breaker   *gobreaker.CircuitBreaker[struct{}]
-	tokenFile *reload.File           // may be nil
+	tokenFile *reload.Reloader       // may be nil
 	token     atomic.Pointer[string] // the Authorization header, or nil
 	last      atomic.Value           // the last failure, as text
 }
@@ -90,7 +90,7 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 
 	if cfg.TokenFile != "" {
 		var err error
-		s.tokenFile, err = reload.Open(ctx, reload.Config{
+		s.tokenFile, err = reload.Reload(ctx, reload.ReloadConfig{
 			Name: "token_file", Path: cfg.TokenFile, MaxBytes: maxToken, Every: cfg.TokenEvery, Use: s.setToken, Read: cfg.TokenRead, Log: cfg.Log,
 		})
 		if err != nil {

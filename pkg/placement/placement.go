@@ -10,23 +10,23 @@ import (
 	"likectl/pkg/store"
 )
 
-// Database is database 0 of a service, which records where the edges are stored.
-type Database interface {
+// PlacedDatabase is database 0 of a service, which records where the edges are stored.
+type PlacedDatabase interface {
 	Placements(ctx context.Context) ([]store.Placement, error)
 	Progress(ctx context.Context, topic string) ([]store.Progress, error)
 }
 
-// Of returns the Kafka topic and Cassandra keyspace in which cfg keeps the edges. It applies from tier 4 on.
-func Of(cfg config.Config) store.Placement {
+// PlacementOf returns the Kafka topic and Cassandra keyspace in which cfg keeps the edges. It applies from tier 4 on.
+func PlacementOf(cfg config.Config) store.Placement {
 	return store.Placement{Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Keyspace: cfg.Cassandra.Keyspace}
 }
 
-// Check returns ErrInvalid if the configured tier would miss the stored likes or count them twice. The walker must
+// CheckPlacement returns ErrInvalid if the configured tier would miss the stored likes or count them twice. The walker must
 // read the edges of all databases.
 //
-// Check writes nothing. It sets unplaced to true if the caller still has to record the configured topic and keyspace
-// (see [Of]) in the database.
-func Check(ctx context.Context, cfg config.Config, db Database, edges store.Walker, migrating bool) (unplaced bool, err error) {
+// CheckPlacement writes nothing. It sets unplaced to true if the caller still has to record the configured topic and keyspace
+// (see [PlacementOf]) in the database.
+func CheckPlacement(ctx context.Context, cfg config.Config, db PlacedDatabase, edges store.Walker, migrating bool) (unplaced bool, err error) {
 	all, err := db.Placements(ctx)
 	if err != nil {
 		return false, err
@@ -40,7 +40,7 @@ func Check(ctx context.Context, cfg config.Config, db Database, edges store.Walk
 	}
 	at := slices.IndexFunc(all, func(p store.Placement) bool { return p.Topic == cfg.Kafka.Topic })
 	if len(all) > 0 {
-		if is := all[max(at, 0)]; is != Of(cfg) && (at >= 0 || !migrating) {
+		if is := all[max(at, 0)]; is != PlacementOf(cfg) && (at >= 0 || !migrating) {
 			return false, likes.Errorf(likes.ErrInvalid, "this database counts the likes of kafka.topic %q with kafka.partitions %d and kafka.stripes %d, whose edges are in "+
 				"cassandra.keyspace %q; with other values likes would be missed or counted twice; nothing was changed; configure those",
 				is.Topic, is.Partitions, is.Stripes, is.Keyspace)
@@ -53,7 +53,7 @@ func Check(ctx context.Context, cfg config.Config, db Database, edges store.Walk
 }
 
 // checkUnused returns ErrInvalid if a lower tier has used the databases or the topic.
-func checkUnused(ctx context.Context, cfg config.Config, db Database, edges store.Walker) error {
+func checkUnused(ctx context.Context, cfg config.Config, db PlacedDatabase, edges store.Walker) error {
 	page, err := edges.WalkEdges(ctx, likes.Edge{}, 1)
 	if err != nil {
 		return err

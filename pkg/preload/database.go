@@ -18,7 +18,7 @@ import (
 // Database holds the sources of one database's rows. Breaker and Replica may be nil.
 type Database struct {
 	Primary store.Preloader
-	Breaker ladder.Guard
+	Breaker ladder.Breaker
 	Replica Replica
 
 	answered *atomic.Pointer[time.Time] // when the primary last answered

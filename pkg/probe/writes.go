@@ -20,10 +20,10 @@ const (
 	trusted = 10 * time.Second
 )
 
-// Writes tracks whether a store accepts writes. It uses the outcomes of real
+// WriteProbe tracks whether a store accepts writes. It uses the outcomes of real
 // transactions, and a small probe write when idle. It is safe for concurrent
 // use.
-type Writes struct {
+type WriteProbe struct {
 	write func(context.Context) error // the probe write
 
 	mu     sync.Mutex
@@ -34,12 +34,12 @@ type Writes struct {
 	clearedByProbe bool
 }
 
-// NewWrites returns a tracker. The probe function must make a small durable write.
-func NewWrites(probe func(context.Context) error) *Writes { return &Writes{write: probe} }
+// NewWriteProbe returns a tracker. The probe function must make a small durable write.
+func NewWriteProbe(probe func(context.Context) error) *WriteProbe { return &WriteProbe{write: probe} }
 
 // Done records the outcome of a transaction. It ignores errors caused by a
 // rejected or invalid batch.
-func (w *Writes) Done(err error) {
+func (w *WriteProbe) Done(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
@@ -51,7 +51,7 @@ func (w *Writes) Done(err error) {
 }
 
 // Within reports whether the last write succeeded and happened less than d ago.
-func (w *Writes) Within(d time.Duration) bool {
+func (w *WriteProbe) Within(d time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err == nil && !w.good.IsZero() && time.Since(w.good) < d
@@ -59,7 +59,7 @@ func (w *Writes) Within(d time.Duration) bool {
 
 // Check returns nil if the store accepts writes, and otherwise the error of the last write. It sends a probe only
 // if there is no recent success.
-func (w *Writes) Check(ctx context.Context) error {
+func (w *WriteProbe) Check(ctx context.Context) error {
 	if w.Within(trusted) {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (w *Writes) Check(ctx context.Context) error {
 }
 
 // Ask is like Check, but ignores earlier successes. Use it after an outage.
-func (w *Writes) Ask(ctx context.Context) error {
+func (w *WriteProbe) Ask(ctx context.Context) error {
 	w.mu.Lock()
 	failed, err, clearedByProbe := w.failed, w.err, w.clearedByProbe
 	w.mu.Unlock()

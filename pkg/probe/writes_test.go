@@ -18,7 +18,7 @@ var errDisk = likes.Errorf(likes.ErrUnavailable, "the disk is full")
 func TestWrites_ProbesOnlyWhereNothingElseTells(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		probes := 0
-		w := probe.NewWrites(func(context.Context) error { probes++; return nil })
+		w := probe.NewWriteProbe(func(context.Context) error { probes++; return nil })
 		require.NoError(t, w.Check(t.Context()))
 		require.Equal(t, 1, probes, "at first nothing is known")
 		for range 9 {
@@ -41,7 +41,7 @@ func TestWrites_ProbesOnlyWhereNothingElseTells(t *testing.T) {
 func TestWrites_AFailedTransactionCountsUntilAWriteGoesThrough(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		var broken error
-		w := probe.NewWrites(func(context.Context) error { return broken })
+		w := probe.NewWriteProbe(func(context.Context) error { return broken })
 		require.NoError(t, w.Check(t.Context()))
 		for _, err := range []error{errDisk, likes.Errorf(likes.ErrUncertain, "no answer")} {
 			w.Done(err)
@@ -73,7 +73,7 @@ func TestWrites_AFailedTransactionCountsUntilAWriteGoesThrough(t *testing.T) {
 func TestWrites_AskBelievesNothingFromBefore(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		var broken error
-		w := probe.NewWrites(func(context.Context) error { return broken })
+		w := probe.NewWriteProbe(func(context.Context) error { return broken })
 		w.Done(nil)
 		broken = errDisk
 		require.NoError(t, w.Check(t.Context()))
@@ -89,7 +89,7 @@ func TestWrites_AskBelievesNothingFromBefore(t *testing.T) {
 }
 
 func TestWrites_ErrorsThatAreNotTheStoresDoNotCount(t *testing.T) {
-	w := probe.NewWrites(func(context.Context) error { return nil })
+	w := probe.NewWriteProbe(func(context.Context) error { return nil })
 	require.NoError(t, w.Check(t.Context()))
 	for _, err := range []error{likes.ErrOverloaded, likes.ErrInvalid, likes.ErrFenced, likes.ErrErased, errors.New("a defect")} {
 		w.Done(err)
@@ -98,7 +98,7 @@ func TestWrites_ErrorsThatAreNotTheStoresDoNotCount(t *testing.T) {
 }
 
 func TestWrites_AFailureDuringTheProbeIsNotForgotten(t *testing.T) {
-	var w *probe.Writes
-	w = probe.NewWrites(func(context.Context) error { w.Done(errDisk); return nil })
+	var w *probe.WriteProbe
+	w = probe.NewWriteProbe(func(context.Context) error { w.Done(errDisk); return nil })
 	require.Equal(t, errDisk, w.Check(t.Context()))
 }

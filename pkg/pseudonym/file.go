@@ -38,12 +38,12 @@ type saltFile struct {
 // maxFile limits a salt file's size.
 const maxFile = 1 << 10
 
-// Open returns the salt stored in a file, and reports whether the salt is new. If the file is missing, Open
-// creates it with mode 0600. If the salt has reached the given age, Open replaces it. Concurrent callers are
+// OpenSalt returns the salt stored in a file, and reports whether the salt is new. If the file is missing, OpenSalt
+// creates it with mode 0600. If the salt has reached the given age, OpenSalt replaces it. Concurrent callers are
 // serialized by flock, and get the same salt.
 //
 // A new salt overwrites the old one in place, to destroy it. File systems and snapshots may still keep copies.
-func Open(path string, after time.Duration, now time.Time) (salt Salt, made bool, err error) {
+func OpenSalt(path string, after time.Duration, now time.Time) (salt Salt, made bool, err error) {
 	if err := CheckRotation(after); err != nil {
 		return Salt{}, false, err
 	}

@@ -25,12 +25,12 @@ import (
 const (
 	// SaltSize is the length of a salt in bytes. The salt is the HMAC key.
 	SaltSize = sha256.Size
-	// Size is the length of a pseudonym: 128 bits in lower-case hex digits.
-	Size = 32
+	// PseudonymSize is the length of a pseudonym: 128 bits in lower-case hex digits.
+	PseudonymSize = 32
 )
 
-// Name is a user's pseudonym under one salt.
-type Name [Size]byte
+// Pseudonym is a user's pseudonym under one salt.
+type Pseudonym [PseudonymSize]byte
 
 // Salt is a hash key for pseudonyms, with its creation time.
 type Salt struct {
@@ -51,21 +51,21 @@ func (s Salt) String() string { return "salt of " + s.Made.Format(time.RFC3339) 
 // GoString hides the key from %#v.
 func (s Salt) GoString() string { return s.String() }
 
-// Namer computes pseudonyms with one salt. It is not safe for concurrent use.
-type Namer struct {
+// Pseudonymizer computes pseudonyms with one salt. It is not safe for concurrent use.
+type Pseudonymizer struct {
 	mac hash.Hash
 	sum [sha256.Size]byte
 }
 
 // Namer returns a Namer that uses this salt.
-func (s Salt) Namer() *Namer { return &Namer{mac: hmac.New(sha256.New, s.key[:])} }
+func (s Salt) Namer() *Pseudonymizer { return &Pseudonymizer{mac: hmac.New(sha256.New, s.key[:])} }
 
 // Name returns a user's pseudonym.
-func (n *Namer) Name(user likes.UserID) (name Name) {
+func (n *Pseudonymizer) Name(user likes.UserID) (name Pseudonym) {
 	var id [8]byte
 	binary.BigEndian.PutUint64(id[:], uint64(user))
 	n.mac.Reset()
 	n.mac.Write(id[:])
-	hex.Encode(name[:], n.mac.Sum(n.sum[:0])[:Size/2])
+	hex.Encode(name[:], n.mac.Sum(n.sum[:0])[:PseudonymSize/2])
 	return name
 }

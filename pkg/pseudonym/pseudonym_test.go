@@ -18,9 +18,9 @@ const month = 30 * 24 * time.Hour
 
 func now() time.Time { return time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC) }
 
-func open(t *testing.T, path string, at time.Time) (pseudonym.Salt, bool) {
+func openSalt(t *testing.T, path string, at time.Time) (pseudonym.Salt, bool) {
 	t.Helper()
-	s, made, err := pseudonym.Open(path, month, at)
+	s, made, err := pseudonym.OpenSalt(path, month, at)
 	require.NoError(t, err)
 	return s, made
 }
@@ -28,7 +28,7 @@ func open(t *testing.T, path string, at time.Time) (pseudonym.Salt, bool) {
 func TestTheHashIsHMAC(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "salt")
 	require.NoError(t, os.WriteFile(path, []byte(`{"salt":"000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f","made_at":"2026-11-30T00:00:00Z"}`), 0o600))
-	s, made := open(t, path, now())
+	s, made := openSalt(t, path, now())
 	require.False(t, made)
 	// printf '\0\0\0\0\0\0\0\x2a' | openssl dgst -sha256 -mac HMAC -macopt hexkey:0001…1f
 	name := s.Namer().Name(42)
@@ -40,7 +40,7 @@ func TestTheHashIsHMAC(t *testing.T) {
 func TestOneSaltOneNameEach(t *testing.T) {
 	s := pseudonym.NewSalt(now())
 	a, b := s.Namer(), s.Namer()
-	seen := map[pseudonym.Name]likes.UserID{}
+	seen := map[pseudonym.Pseudonym]likes.UserID{}
 	for user := range likes.UserID(10_000) {
 		name := a.Name(user + 1)
 		_, twice := seen[name] // require.NotContains would look at all of them
@@ -57,19 +57,19 @@ func TestOneSaltOneNameEach(t *testing.T) {
 
 func TestASaltLivesUntilItIsReplaced(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "salt")
-	first, made := open(t, path, now())
+	first, made := openSalt(t, path, now())
 	require.True(t, made)
 	info, err := os.Stat(path)
 	require.NoError(t, err)
 	require.Equal(t, os.FileMode(0o600), info.Mode())
-	again, made := open(t, path, now().Add(month-time.Second))
+	again, made := openSalt(t, path, now().Add(month-time.Second))
 	require.False(t, made)
 	require.Equal(t, first, again)
-	second, made := open(t, path, now().Add(month))
+	second, made := openSalt(t, path, now().Add(month))
 	require.True(t, made)
 	require.NotEqual(t, first.Namer().Name(1), second.Namer().Name(1))
 	require.Equal(t, now().Add(month), second.Made)
-	again, _ = open(t, path, now().Add(month+time.Second))
+	again, _ = openSalt(t, path, now().Add(month+time.Second))
 	require.Equal(t, second, again)
 }
 
@@ -80,7 +80,7 @@ func TestAllWhoOpenItAtOnceGetOneSalt(t *testing.T) {
 		errs := make([]error, len(salts))
 		var wg sync.WaitGroup
 		for i := range salts {
-			wg.Go(func() { salts[i], _, errs[i] = pseudonym.Open(path, month, at) })
+			wg.Go(func() { salts[i], _, errs[i] = pseudonym.OpenSalt(path, month, at) })
 		}
 		wg.Wait()
 		for i := range salts {
@@ -99,7 +99,7 @@ func TestWhatIsNoSaltFileIsRefusedAndLeftAlone(t *testing.T) {
 	} {
 		path := filepath.Join(t.TempDir(), "salt")
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-		_, _, err := pseudonym.Open(path, month, now())
+		_, _, err := pseudonym.OpenSalt(path, month, now())
 		require.ErrorContains(t, err, want)
 		require.ErrorContains(t, err, path)
 		left, err := os.ReadFile(path)
@@ -108,18 +108,18 @@ func TestWhatIsNoSaltFileIsRefusedAndLeftAlone(t *testing.T) {
 	}
 	dir := t.TempDir()
 	path := filepath.Join(dir, "salt")
-	open(t, path, now())
+	openSalt(t, path, now())
 	require.NoError(t, os.Chmod(path, 0o644))
-	_, _, err := pseudonym.Open(path, month, now())
+	_, _, err := pseudonym.OpenSalt(path, month, now())
 	require.ErrorContains(t, err, "0644")
-	_, _, err = pseudonym.Open(dir, month, now())
+	_, _, err = pseudonym.OpenSalt(dir, month, now())
 	require.Error(t, err)
 }
 
 func TestRotationHasBounds(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "salt")
 	for _, after := range []time.Duration{-1, 0, time.Minute, 4000 * 24 * time.Hour} {
-		_, _, err := pseudonym.Open(path, after, now())
+		_, _, err := pseudonym.OpenSalt(path, after, now())
 		require.ErrorIs(t, err, likes.ErrInvalid)
 	}
 	require.NoFileExists(t, path)
@@ -135,10 +135,10 @@ func BenchmarkName(b *testing.B) {
 
 func TestASaltMayBeMountedByKubernetes(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "salt")
-	open(t, path, now())
+	openSalt(t, path, now())
 	for _, mode := range []os.FileMode{0o660, 0o440} {
 		require.NoError(t, os.Chmod(path, mode))
-		_, made, err := pseudonym.Open(path, month, now())
+		_, made, err := pseudonym.OpenSalt(path, month, now())
 		require.NoError(t, err)
 		require.False(t, made)
 	}

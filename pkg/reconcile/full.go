@@ -146,11 +146,11 @@ func (w *Walk) readsAhead() bool {
 	return len(w.config.Keys) == 0 && w.config.PerSecond >= DefaultPerSecond
 }
 
-func (f *fullScan) readAhead(ctx context.Context, db any) readahead.Scan {
+func (f *fullScan) readAhead(ctx context.Context, db any) readahead.EdgeScan {
 	if !f.readsAhead() {
 		return nil
 	}
-	return readahead.Begin(ctx, db, 0)
+	return readahead.BeginScan(ctx, db, 0)
 }
 
 func (f *fullScan) compareCounters(ctx context.Context) error {

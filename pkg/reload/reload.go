@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Config describes the file to reload. Only Read is optional.
-type Config struct {
+// ReloadConfig describes the file to reload. Only Read is optional.
+type ReloadConfig struct {
 	// Name identifies the file in errors and logs, such as "token_file".
 	Name string
 	Path string
@@ -31,21 +31,21 @@ type Config struct {
 	Log  *slog.Logger
 }
 
-// File is a file that is reloaded periodically until Close.
-type File struct {
-	cfg       Config
+// Reloader is a file that is reloaded periodically until Close.
+type Reloader struct {
+	cfg       ReloadConfig
 	sum       [sha256.Size]byte // hash of the current version; zero before the first read
 	complaint string            // the error that was logged last, or "" after a successful read
 	stop      context.CancelFunc
 	ended     sync.WaitGroup
 }
 
-// Open loads the file, and reloads it until Close. Errors are ErrInvalid and name the file.
-func Open(ctx context.Context, cfg Config) (*File, error) {
+// Reload loads the file, and reloads it until Close. Errors are ErrInvalid and name the file.
+func Reload(ctx context.Context, cfg ReloadConfig) (*Reloader, error) {
 	if cfg.Every <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%s is read every %v, want more than 0", cfg.Name, cfg.Every)
 	}
-	f := &File{cfg: cfg}
+	f := &Reloader{cfg: cfg}
 	if _, err := f.read(); err != nil {
 		return nil, likes.Errorf(likes.ErrInvalid, "%w", err)
 	}
@@ -55,14 +55,14 @@ func Open(ctx context.Context, cfg Config) (*File, error) {
 }
 
 // Close stops reloading. It does nothing on a nil File.
-func (f *File) Close() {
+func (f *Reloader) Close() {
 	if f != nil {
 		f.stop()
 		f.ended.Wait()
 	}
 }
 
-func (f *File) follow(ctx context.Context) {
+func (f *Reloader) follow(ctx context.Context) {
 	tick := time.NewTicker(f.cfg.Every)
 	defer tick.Stop()
 	for {
@@ -76,7 +76,7 @@ func (f *File) follow(ctx context.Context) {
 }
 
 // refresh reloads the file, and logs a change or a failure. It does not log the same failure twice in a row.
-func (f *File) refresh() {
+func (f *Reloader) refresh() {
 	changed, err := f.read()
 	if f.cfg.Read != nil {
 		f.cfg.Read(err)
@@ -95,7 +95,7 @@ func (f *File) refresh() {
 }
 
 // read applies the file if it has changed. It compares contents, because modification times are unreliable.
-func (f *File) read() (changed bool, err error) {
+func (f *Reloader) read() (changed bool, err error) {
 	doc, err := bounded.ReadFile(f.cfg.Path, f.cfg.MaxBytes)
 	if err == nil {
 		doc, err = bounded.Text(doc)

@@ -75,7 +75,7 @@ func TestFile_TheLastGoodVersionIsInForce(t *testing.T) {
 		name := filepath.Join(t.TempDir(), "file")
 		write(t, name, "first")
 		s := &told{}
-		file, err := reload.Open(t.Context(), reload.Config{
+		file, err := reload.Reload(t.Context(), reload.ReloadConfig{
 			Name: "list", Path: name, MaxBytes: 9, Every: time.Second, Use: s.use, Read: s.hook, Log: slog.New(slog.NewTextHandler(s, nil)),
 		})
 		require.NoError(t, err)
@@ -131,20 +131,20 @@ func TestFile_TheLastGoodVersionIsInForce(t *testing.T) {
 func TestOpen_ABadFileIsRefused(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "file")
 	write(t, name, "text")
-	good := reload.Config{Name: "list", Path: name, MaxBytes: 4, Every: time.Second, Use: func([]byte) error { return nil }, Log: slog.New(slog.DiscardHandler)}
-	for want, change := range map[string]func(*reload.Config){
-		"no such file":      func(c *reload.Config) { c.Path += ".none" },
-		"more than 3 bytes": func(c *reload.Config) { c.MaxBytes = 3 },
-		"broken":            func(c *reload.Config) { c.Use = func([]byte) error { return errors.New("broken") } },
-		"want more than 0":  func(c *reload.Config) { c.Every = 0 },
+	good := reload.ReloadConfig{Name: "list", Path: name, MaxBytes: 4, Every: time.Second, Use: func([]byte) error { return nil }, Log: slog.New(slog.DiscardHandler)}
+	for want, change := range map[string]func(*reload.ReloadConfig){
+		"no such file":      func(c *reload.ReloadConfig) { c.Path += ".none" },
+		"more than 3 bytes": func(c *reload.ReloadConfig) { c.MaxBytes = 3 },
+		"broken":            func(c *reload.ReloadConfig) { c.Use = func([]byte) error { return errors.New("broken") } },
+		"want more than 0":  func(c *reload.ReloadConfig) { c.Every = 0 },
 	} {
 		c := good
 		change(&c)
-		_, err := reload.Open(t.Context(), c)
+		_, err := reload.Reload(t.Context(), c)
 		require.ErrorIs(t, err, likes.ErrInvalid, want)
 		require.ErrorContains(t, err, want)
 		require.ErrorContains(t, err, "list ")
 	}
-	var none *reload.File
+	var none *reload.Reloader
 	none.Close()
 }

@@ -124,7 +124,7 @@ func (c Conflicts) eachConflict(ctx context.Context, group []likes.Counter, item
 		if !c.readAhead {
 			continue
 		}
-		if ahead := readahead.Begin(ctx, c.Walker, counter); ahead != nil {
+		if ahead := readahead.BeginScan(ctx, c.Walker, counter); ahead != nil {
 			defer ahead.Close()
 			scans[i].walk = ahead.WalkEdges
 		}

@@ -52,7 +52,7 @@ type Database interface {
 	store.CountLedger
 	store.CounterWatcher
 	outbox.Store
-	recount.Database
+	recount.Recounts
 	Tables() tables.Store
 	Commit(ctx context.Context, c store.Commit, out []store.Written) error
 	Add(ctx context.Context, adds []store.Add, dirty *int64, out []store.Added) error
@@ -64,7 +64,7 @@ type Database interface {
 // First is database 0, which also has the service's registry.
 type First interface {
 	store.SlotMover
-	registry.Registry
+	registry.MigrationRegistry
 	Tables() tables.Store
 }
 

@@ -46,10 +46,10 @@ func rowsRead(t *testing.T, items int) int {
 	t.Run("fill", func(t *testing.T) {
 		r := feedtest.Postgres(t, dsn)
 		var ms []likes.Mutation
-		var rows []bulk.Row
+		var rows []bulk.CatalogRow
 		for n := range items {
 			like, group := feedtest.Write(likes.Set, 1, n+1, time.Now()), 1+n%(items/20)
-			ms, rows = append(ms, like), append(rows, bulk.Row{Item: like.Edge.Item, User: likes.UserID(group), Topic: new(strconv.Itoa(group))})
+			ms, rows = append(ms, like), append(rows, bulk.CatalogRow{Item: like.Edge.Item, User: likes.UserID(group), Topic: new(strconv.Itoa(group))})
 		}
 		r.Replay(ms...)
 		register(r, rows)
@@ -80,9 +80,9 @@ func rowsRead(t *testing.T, items int) int {
 func TestARememberedListEndsWithItsOwner(t *testing.T) {
 	t.Parallel()
 	r, like := feedtest.SQLite(t), feedtest.Write(likes.Set, 1, 1, time.Now())
-	rows := make([]bulk.Row, 600)
+	rows := make([]bulk.CatalogRow, 600)
 	for n := range rows {
-		rows[n] = bulk.Row{Item: likes.Item{Type: 1, ID: likes.ItemID(n + 1)}, User: 7}
+		rows[n] = bulk.CatalogRow{Item: likes.Item{Type: 1, ID: likes.ItemID(n + 1)}, User: 7}
 	}
 	r.Replay(like)
 	register(r, rows)

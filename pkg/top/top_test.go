@@ -48,9 +48,9 @@ func listsOf(r feedtest.Rig) *top.Lists {
 	return lists
 }
 
-func register(r feedtest.Rig, items []bulk.Row) {
+func register(r feedtest.Rig, items []bulk.CatalogRow) {
 	for rows := range slices.Chunk(items, likes.MaxApply) {
-		result, err := r.DB.WriteCatalog(r.T.Context(), bulk.Batch{Table: bulk.Items, Rows: rows})
+		result, err := r.DB.WriteCatalog(r.T.Context(), bulk.CatalogBatch{Table: bulk.ItemsTable, Rows: rows})
 		require.NoError(r.T, err)
 		require.Len(r.T, rows, result.Changed)
 	}
@@ -183,9 +183,9 @@ func TestListsEqualARecount(t *testing.T) {
 		events := longtest.Pick(8000, 1_000_000)
 		h := &history{r, rand.New(rand.NewPCG(longtest.Seed(), 0)), events / 100, time.Now(), map[likes.Edge]likes.Mutation{}, map[likes.UserID]bool{}}
 		h.generate(events / 2) // before the lists are enabled
-		var items []bulk.Row
+		var items []bulk.CatalogRow
 		for id := likes.ItemID(10 * h.users); id > 0; id-- {
-			items = append(items, bulk.Row{Item: likes.Item{Type: 1, ID: id}, User: ownerOf(id), Topic: new(topicOf(id))})
+			items = append(items, bulk.CatalogRow{Item: likes.Item{Type: 1, ID: id}, User: ownerOf(id), Topic: new(topicOf(id))})
 		}
 		register(r, items)
 

@@ -11,13 +11,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// Key is a store's secret hash key. It must never change: the ids of erased users are deleted, so their hashes
+// UserHashKey is a store's secret hash key. It must never change: the ids of erased users are deleted, so their hashes
 // cannot be recomputed.
-type Key [16]byte
+type UserHashKey [16]byte
 
 // Hash returns the 128-bit SipHash-2-4 of a user id. The key, the 8-byte id and the result are little-endian, as
 // in the paper by Aumasson and Bernstein (https://www.aumasson.jp/siphash/siphash.pdf). Hash does not allocate.
-func (k Key) Hash(user likes.UserID) store.UserHash {
+func (k UserHashKey) Hash(user likes.UserID) store.UserHash {
 	var id [8]byte
 	binary.LittleEndian.PutUint64(id[:], uint64(user)) //nolint:gosec // the conversion keeps all bits of the id
 	low, high := siphash.Hash128(binary.LittleEndian.Uint64(k[:8]), binary.LittleEndian.Uint64(k[8:]), id[:])

@@ -13,7 +13,7 @@ import (
 // (https://github.com/veorq/SipHash/blob/master/vectors.h): the key 00 01 … 0f
 // over the eight bytes 00 01 … 07.
 func TestReferenceVector(t *testing.T) {
-	var key userhash.Key
+	var key userhash.UserHashKey
 	for i := range key {
 		key[i] = byte(i)
 	}
@@ -22,7 +22,7 @@ func TestReferenceVector(t *testing.T) {
 
 func TestHashesDependOnKeyAndUser(t *testing.T) {
 	seen := map[string]bool{}
-	for _, key := range []userhash.Key{{}, {1}, {15: 1}} {
+	for _, key := range []userhash.UserHashKey{{}, {1}, {15: 1}} {
 		for _, user := range []likes.UserID{1, 2, 1 << 32, 1<<63 - 1} {
 			seen[key.Hash(user).String()] = true
 		}
@@ -31,7 +31,7 @@ func TestHashesDependOnKeyAndUser(t *testing.T) {
 }
 
 func TestHashDoesNotAllocate(t *testing.T) {
-	key := userhash.Key{7}
+	key := userhash.UserHashKey{7}
 	user := likes.UserID(1)
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		user++
@@ -40,7 +40,7 @@ func TestHashDoesNotAllocate(t *testing.T) {
 }
 
 func BenchmarkHash(b *testing.B) {
-	key := userhash.Key{7}
+	key := userhash.UserHashKey{7}
 	var user likes.UserID
 	b.ReportAllocs()
 	for b.Loop() {

@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	_ spool.Queue  = (*Spool)(nil)
-	_ ladder.Guard = (*Guard)(nil)
+	_ spool.Queue    = (*Spool)(nil)
+	_ ladder.Breaker = (*Guard)(nil)
 )
 
 // Spool simulates one machine's spool, which survives process restarts. The zero value is empty.
@@ -106,14 +106,14 @@ type Guard struct {
 	until time.Time
 }
 
-// Up implements [ladder.Guard].
+// Up implements [ladder.Breaker].
 func (g *Guard) Up() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return !time.Now().Before(g.until)
 }
 
-// Do implements [ladder.Guard].
+// Do implements [ladder.Breaker].
 func (g *Guard) Do(ctx context.Context, step func(context.Context) error) error {
 	if !g.Up() {
 		return Away("the backend")

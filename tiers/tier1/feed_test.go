@@ -31,7 +31,7 @@ type meteredStore struct {
 
 func (s *meteredStore) IndexedByItem(context.Context) bool { return s.indexed }
 
-func (s *meteredStore) ReadPages(ctx context.Context, queries []*pages.Query, out []pages.Result) error {
+func (s *meteredStore) ReadPages(ctx context.Context, queries []*pages.PageQuery, out []pages.PageResult) error {
 	s.statements.Add(1)
 	return s.Store.ReadPages(ctx, queries, out)
 }

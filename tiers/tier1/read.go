@@ -26,7 +26,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 	}
 	wholeItems := len(counters) > 1 || s.inMemory
 	if wholeItems && s.indexedByItem(ctx) {
-		s.countsByItem(ctx, counters, pages.Query{CountsOf: items}, out)
+		s.countsByItem(ctx, counters, pages.PageQuery{CountsOf: items}, out)
 		return
 	}
 	// Read the clock first, so that the snapshot is at least as new as asOf.
@@ -57,7 +57,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		return
 	}
 	if s.indexedByItem(ctx) {
-		page, err := s.readPage(ctx, pages.Query{User: user, EdgesOf: items})
+		page, err := s.readPage(ctx, pages.PageQuery{User: user, EdgesOf: items})
 		fillMemberships(out, counters, page.Edges, err)
 		return
 	}

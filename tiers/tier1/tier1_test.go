@@ -152,7 +152,7 @@ func onPostgres(breaking bool) tiertest.Harness {
 const driftSQL = `update counters set count = count + $1 where counter = $2 and item_type = $3 and item_id = $4`
 
 type pagesInMemory interface {
-	pages.Reader
+	pages.PageReader
 	PagesInMemory() bool
 }
 

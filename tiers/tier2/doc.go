@@ -19,7 +19,7 @@
 //
 // A cache entry (cell) holds a count or an edge, plus the leases (marks) of operations that are filling it; see
 // [store.Cells]. Committing a batch waits for one round trip to Redis. A cache miss costs four round trips, which
-// concurrent reads share (pkg/near, [cells.Shared]).
+// concurrent reads share (pkg/near, [cells.SharedReader]).
 //
 // A commit takes no leases. It updates counts that are already cached, and deletes the entries of its edges. This
 // revokes the leases of concurrent readers, so they cannot store an outdated value (rule R2 below). While writes
@@ -73,7 +73,7 @@
 //
 // While Redis is down, dirty rows accumulate and reads go to the primary. While the primary is down, new operations get a
 // timestamp and are spooled, and replays are rejected. Reads then return the newest value from a replica or a cache,
-// flagged as stale. An item with no known value gets an error. Each instance detects outages for itself ([ladder.Guard]).
+// flagged as stale. An item with no known value gets an error. Each instance detects outages for itself ([ladder.Breaker]).
 //
 // A crash of the process or of Redis loses nothing. A Postgres crash has the same effect as at tier 1. Losing an
 // instance's disk loses the operations in its spool.

@@ -98,7 +98,7 @@ func (s *Service) pass(ctx context.Context) (total int, err error) {
 // refresh updates the cache entries listed in the dirty rows with current values from the primary. It takes no leases.
 // It returns the ids of the fully refreshed rows, and an error if any remain.
 func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
-	counters, edges := cells.Named(rows)
+	counters, edges := cells.DirtyKeys(rows)
 	keys, failed := slices.Concat(counters, edges), make(map[store.CellKey]bool)
 	b := cells.Batch{Values: make([]store.CellValue, min(len(keys), stateKeys))}
 	for part := range slices.Chunk(keys, stateKeys) {

@@ -65,7 +65,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, replicated [
 			Unwatched: setGone && needsSet && entry.Err == nil,
 		}
 		if !found || last.Outdated(set, e.Item) {
-			out[i].Err = ownedges.Unknown(e.Item, cause)
+			out[i].Err = ownedges.UnknownReaction(e.Item, cause)
 			continue
 		}
 

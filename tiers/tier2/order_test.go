@@ -99,12 +99,12 @@ func TestAReplayPutsNoClockAheadOfTheTime(t *testing.T) {
 }
 
 // limited is a guard that gives a step the time of [ladder.CounterDBPolicy].
-type limited struct{ ladder.Guard }
+type limited struct{ ladder.Breaker }
 
 func (l limited) Do(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, ladder.CounterDBPolicy().Timeout)
 	defer cancel()
-	return l.Guard.Do(ctx, step)
+	return l.Breaker.Do(ctx, step)
 }
 
 func TestADoubtEndsWithItsStatementsTime(t *testing.T) {

@@ -24,7 +24,7 @@ func (s *Service) keepLikedAt(ctx context.Context, ops []likes.Mutation) error {
 			suspects = append(suspects, m.Edge)
 		}
 	}
-	times, err := repeats.Times(ops, suspects, func(edges []likes.Edge, out []store.EdgeAt) error {
+	times, err := repeats.RepeatTimes(ops, suspects, func(edges []likes.Edge, out []store.EdgeAt) error {
 		return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.stored.EdgesAt(ctx, "", edges, make([]int, len(edges)), out) })
 	})
 	if err != nil { // hide the error's kind, so that the operations stay in the spool

@@ -42,7 +42,7 @@ type Deps struct {
 	// without a version token use the replica.
 	ReplicaAsOf func() time.Time
 	// PrimaryGuard and CacheGuard are optional circuit breakers.
-	PrimaryGuard, CacheGuard ladder.Guard
+	PrimaryGuard, CacheGuard ladder.Breaker
 	// Stored, if set, reads the primary's edges, so that a spooled repeat of a like keeps its time.
 	Stored edgeReader
 }
@@ -76,9 +76,9 @@ type Service struct {
 	spool        spool.Queue
 	replica      Replica
 	replicaAsOf  func() time.Time
-	primaryGuard ladder.Guard
+	primaryGuard ladder.Breaker
 	counts       *near.Counts
-	changes      *changelog.Log
+	changes      *changelog.ChangeLog
 	watches      bool // whether counts are kept until they change
 	edges        *near.Cache[likes.Edge, edge]
 	countFlights *near.Flights[store.Key, count]
@@ -144,7 +144,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s.edges = edges
 	s.counts = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters))
 	s.counts.UseValues(d.Clock.Time)
-	s.changes = changelog.Of(d.Cells, d.CacheGuard)
+	s.changes = changelog.ChangeLogOf(d.Cells, d.CacheGuard)
 	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
 
 	s.openFallbacks()

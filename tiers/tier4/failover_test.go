@@ -133,7 +133,7 @@ func TestCountsHealAfterAFailover(t *testing.T) {
 	incomplete := func(want int) func() bool {
 		return func() bool { _, got := f.Recounts(); return got == want }
 	}
-	require.NoError(t, recount.Edit(ctx, f.database(0), f.cfg.Kafka.Topic, func(s *recount.State) { s.Incomplete = true }))
+	require.NoError(t, recount.EditRecount(ctx, f.database(0), f.cfg.Kafka.Topic, func(s *recount.Recount) { s.Incomplete = true }))
 	require.Eventually(t, incomplete(1), patience, 50*time.Millisecond)
 	f.awaitCountAfter(t, 1, time.Now(), true)
 	require.Empty(t, f.reconcile(t))

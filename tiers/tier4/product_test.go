@@ -153,7 +153,7 @@ func (d meteredDatabase) CatalogRows(ctx context.Context, q visibility.RowQuery)
 	return items, ties, err
 }
 
-func (d meteredDatabase) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
+func (d meteredDatabase) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
 	d.meter(catalogWritten, len(b.Rows))
 	return d.Store.WriteCatalog(ctx, b)
 }

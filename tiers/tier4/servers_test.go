@@ -138,7 +138,7 @@ func start(tb testing.TB, cfg config.Config, o tiers.Options, wrap ...func(*tier
 func (p *process) probeOpenBreakers(ctx context.Context) {
 	for retry.Sleep(ctx, 100*time.Millisecond) == nil {
 		down := slices.DeleteFunc(slices.Clone(p.Backends), (*ladder.Backend).Up)
-		if l, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Log: quiet}, down...); err == nil {
+		if l, err := ladder.StartMonitor(ctx, ladder.MonitorConfig{Settle: ladder.Settle, Log: quiet}, down...); err == nil {
 			_ = l.Close(ctx) // Start has probed once
 		}
 	}

@@ -67,7 +67,7 @@ func (n *instance) serve(tb testing.TB, cfg config.Config) {
 	n.Tier, err = tiers.Open(ctx, cfg, n.stores, o)
 	require.NoError(tb, err)
 	n.opened.Push("tier", n.Close)
-	steps, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Log: quiet}, n.Backends...)
+	steps, err := ladder.StartMonitor(ctx, ladder.MonitorConfig{Settle: ladder.Settle, Log: quiet}, n.Backends...)
 	require.NoError(tb, err)
 	n.opened.Push("ladder", steps.Close)
 }

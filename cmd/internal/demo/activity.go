@@ -16,7 +16,7 @@ import (
 // Activity plays the role of an application's backend for the demo page.
 type Activity struct {
 	Feed    *changes.Feed
-	Catalog bulk.Writer
+	Catalog bulk.CatalogWriter
 
 	mu     sync.Mutex
 	recent []likes.UserID
@@ -28,11 +28,11 @@ func (a *Activity) introduce(ctx context.Context, visitor string) error {
 	if err != nil {
 		return err
 	}
-	user, follows := likes.UserID(keys[0]), bulk.Batch{Table: bulk.Follows}
+	user, follows := likes.UserID(keys[0]), bulk.CatalogBatch{Table: bulk.FollowsTable}
 	a.mu.Lock()
 	if !slices.Contains(a.recent, user) {
 		for _, other := range a.recent {
-			follows.Rows = append(follows.Rows, bulk.Row{User: user, Target: other}, bulk.Row{User: other, Target: user})
+			follows.Rows = append(follows.Rows, bulk.CatalogRow{User: user, Target: other}, bulk.CatalogRow{User: other, Target: user})
 		}
 		a.recent = append(a.recent[max(0, len(a.recent)-10):], user)
 	}

@@ -112,7 +112,7 @@ func (d *Databases) ReplaceRules(ctx context.Context, rules stored.Rules) (earli
 
 func (d *Databases) describeTier(p *stored.Profile) {
 	p.Tier, p.Regions = d.Config.Tier, d.Config.RegionNames()
-	p.Topic = cmp.Or(sides.Of(d.Config).Topic, p.Topic) // a tier without a log keeps the topic, which may have unapplied records
+	p.Topic = cmp.Or(sides.SideOf(d.Config).Topic, p.Topic) // a tier without a log keeps the topic, which may have unapplied records
 }
 
 // syncTextIDs updates the marker file and the SQL views, which depend on the kinds of ids.

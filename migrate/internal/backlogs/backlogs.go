@@ -110,9 +110,9 @@ func (w *Waiter) awaitTopic(ctx context.Context, read Topic) error {
 // appliedHere is false, the backlog cannot shrink, and await fails instead of waiting.
 func (w *Waiter) await(ctx context.Context, appliedHere bool, size func() (int64, error)) error {
 	if w.Stores.Engine == tiers.SQLite && !appliedHere {
-		return backlog.Await(ctx, 0, size)
+		return backlog.AwaitBacklog(ctx, 0, size)
 	}
-	return backlog.Await(ctx, StallTimeout, size)
+	return backlog.AwaitBacklog(ctx, StallTimeout, size)
 }
 
 // InLog returns how many records below the given offsets are not applied.

@@ -25,7 +25,7 @@ import (
 type Upstream struct {
 	Config *config.Config
 	Stores *tiers.Stores
-	Peers  *peers.Set
+	Peers  *peers.Peers
 	// SharesFolder reports whether the named instance runs on this machine, with the data folder of cfg.
 	SharesFolder func(instance string, cfg config.Config) bool
 }

@@ -39,7 +39,7 @@ func (d *Copies) EvictTallies(ctx context.Context, keys []store.Key) error {
 
 // inOwnRedis calls do with the Redis of the tier's servers and the prefix of their keys, unless another store uses those.
 func (d *Copies) inOwnRedis(ctx context.Context, do func(cache *redis.Store, prefix string) error) error {
-	id, err := identity.Of(ctx, d.Tables()[0])
+	id, err := identity.Identity(ctx, d.Tables()[0])
 	if err != nil {
 		return err
 	}

@@ -72,11 +72,11 @@ func (s Store) Detach(ctx context.Context) error {
 }
 
 func (s Store) renewIdentity(ctx context.Context) error {
-	claim := topics.Claim{Inherited: true}
+	claim := topics.TopicClaim{Inherited: true}
 	if err := claim.Save(ctx, s.Tables()[0]); err != nil {
 		return err
 	}
-	return identity.Renew(ctx, s.Tables()[0])
+	return identity.RenewIdentity(ctx, s.Tables()[0])
 }
 
 // checkDetachable refuses a store that still needs the files in its migration record.
@@ -93,11 +93,11 @@ func (s Store) checkDetachable(ctx context.Context) error {
 		return err
 	}
 	if r.Exists() && (s.Config.Needs().Log || r.Open()[0].Needs().Log) {
-		if side := sides.Open(s.Config, r)[0]; side.Tier != s.Config.Tier {
+		if side := sides.OpenSides(s.Config, r)[0]; side.Tier != s.Config.Tier {
 			return usage.Errorf("%s has been migrated to %v; nothing was changed; give its own configuration for that tier with -c", s.Name, side)
 		}
 	}
-	if _, err := placement.Check(ctx, s.Config, s.Postgres[0], s.Postgres[0], false); err != nil {
+	if _, err := placement.CheckPlacement(ctx, s.Config, s.Postgres[0], s.Postgres[0], false); err != nil {
 		return usage.Mark(err)
 	}
 	return s.CheckRegions(ctx, false)
@@ -173,7 +173,7 @@ func (s Store) bindEmptyTopic(ctx context.Context) error {
 			return err
 		}
 	}
-	return topics.Claim{}.Save(ctx, s.Tables()[0])
+	return topics.TopicClaim{}.Save(ctx, s.Tables()[0])
 }
 
 // warnKeptTopic is the only protection while the original runs a release that does not mark its records.

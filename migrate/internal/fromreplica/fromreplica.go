@@ -29,7 +29,7 @@ func (p pair) catchUp(ctx context.Context) (postgres.Moment, error) {
 		return now, err
 	}
 	var missing int64
-	err = backlog.Await(ctx, backlogs.StallTimeout, func() (_ int64, err error) {
+	err = backlog.AwaitBacklog(ctx, backlogs.StallTimeout, func() (_ int64, err error) {
 		missing, err = p.replica.Missing(ctx, now)
 		return missing, err
 	})

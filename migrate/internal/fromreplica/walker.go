@@ -39,12 +39,12 @@ func (w *Walker) WalkEdges(ctx context.Context, after likes.Edge, limit int) (st
 	return page, w.checkSlots(ctx)
 }
 
-// ReadAhead implements [readahead.Store].
-func (w *Walker) ReadAhead(ctx context.Context, only likes.Counter) readahead.Scan {
+// ReadAhead implements [readahead.ReadAheadStore].
+func (w *Walker) ReadAhead(ctx context.Context, only likes.Counter) readahead.EdgeScan {
 	if err := w.beginOnce(ctx); err != nil {
 		return nil // the first page reports it
 	}
-	scan := readahead.Begin(ctx, w.edges, only)
+	scan := readahead.BeginScan(ctx, w.edges, only)
 	if scan == nil {
 		return nil
 	}
@@ -52,12 +52,12 @@ func (w *Walker) ReadAhead(ctx context.Context, only likes.Counter) readahead.Sc
 }
 
 type checkedScan struct {
-	readahead.Scan
+	readahead.EdgeScan
 	walker *Walker
 }
 
 func (s checkedScan) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
-	page, err := s.Scan.WalkEdges(ctx, after, limit)
+	page, err := s.EdgeScan.WalkEdges(ctx, after, limit)
 	if err != nil {
 		return page, err
 	}
@@ -118,6 +118,6 @@ func (r replicaEdges) WalkEdges(ctx context.Context, after likes.Edge, limit int
 	return r.pair.replica.WalkEdgesSince(ctx, r.since, after, limit)
 }
 
-func (r replicaEdges) ReadAhead(ctx context.Context, only likes.Counter) readahead.Scan {
+func (r replicaEdges) ReadAhead(ctx context.Context, only likes.Counter) readahead.EdgeScan {
 	return r.pair.primary.ReadAheadOn(ctx, r.pair.replica, r.since, only)
 }

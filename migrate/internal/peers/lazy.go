@@ -9,7 +9,7 @@ import (
 
 // lazy is a store of another region that is opened on first use.
 type lazy[S any] struct {
-	set    *Set
+	set    *Peers
 	region string
 	open   func(context.Context, config.Config) (S, CloseFunc, error)
 
@@ -18,7 +18,7 @@ type lazy[S any] struct {
 	closeStore CloseFunc // nil until the store is open
 }
 
-func newLazy[S any](set *Set, region string, open func(context.Context, config.Config) (S, CloseFunc, error)) *lazy[S] {
+func newLazy[S any](set *Peers, region string, open func(context.Context, config.Config) (S, CloseFunc, error)) *lazy[S] {
 	l := &lazy[S]{set: set, region: region, open: open, lock: make(chan struct{}, 1)}
 	set.opened.Push("region "+region, l.close)
 	return l

@@ -16,8 +16,8 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// Set is the other regions, as one region sees them. Below tier 5 it is empty.
-type Set struct {
+// Peers is the other regions, as one region sees them. Below tier 5 it is empty.
+type Peers struct {
 	// Config and Stores are those of the own region.
 	Config *config.Config
 	Stores *tiers.Stores
@@ -30,7 +30,7 @@ type Set struct {
 type CloseFunc = func(context.Context) error
 
 // Add returns a region on real servers, whose databases open will open.
-func (s *Set) Add(name string, open func(context.Context, config.Config) (*tier5.Stores, CloseFunc, error)) *tier5.Peer {
+func (s *Peers) Add(name string, open func(context.Context, config.Config) (*tier5.Stores, CloseFunc, error)) *tier5.Peer {
 	s.logs.Store(name, newLazy(s, name, openLog))
 	return &tier5.Peer{Name: name, Open: newLazy(s, name, open).get}
 }
@@ -41,18 +41,18 @@ func openLog(ctx context.Context, cfg config.Config) (store.Log, CloseFunc, erro
 }
 
 // Close closes the stores that have been opened.
-func (s *Set) Close(ctx context.Context, log *slog.Logger) error { return s.opened.Close(ctx, log) }
+func (s *Peers) Close(ctx context.Context, log *slog.Logger) error { return s.opened.Close(ctx, log) }
 
 // All returns the regions of the current topology.
-func (s *Set) All() []*tier5.Peer { return s.Stores.Regions.Peers() }
+func (s *Peers) All() []*tier5.Peer { return s.Stores.Regions.Peers() }
 
 // ConfigOf returns the configuration of one of the service's regions.
-func (s *Set) ConfigOf(name string) (config.Config, error) {
+func (s *Peers) ConfigOf(name string) (config.Config, error) {
 	return sides.Region(*s.Config, s.Stores.Regions.View().Topology, name)
 }
 
 // LogOf returns another region's log.
-func (s *Set) LogOf(ctx context.Context, there *tier5.Stores) (store.Log, error) {
+func (s *Peers) LogOf(ctx context.Context, there *tier5.Stores) (store.Log, error) {
 	stored, _ := s.logs.Load(there.Region)
 	if log, ok := stored.(*lazy[store.Log]); ok {
 		return log.get(ctx)
@@ -61,7 +61,7 @@ func (s *Set) LogOf(ctx context.Context, there *tier5.Stores) (store.Log, error)
 }
 
 // Sum calls f for each region until a call fails, and adds up the results.
-func (s *Set) Sum(ctx context.Context, f func(config.Config, *tier5.Stores) (int64, error)) (sum int64, _ error) {
+func (s *Peers) Sum(ctx context.Context, f func(config.Config, *tier5.Stores) (int64, error)) (sum int64, _ error) {
 	for _, p := range s.All() {
 		n, err := s.call(ctx, p, f)
 		if err != nil {
@@ -72,7 +72,7 @@ func (s *Set) Sum(ctx context.Context, f func(config.Config, *tier5.Stores) (int
 	return sum, nil
 }
 
-func (s *Set) call(ctx context.Context, p *tier5.Peer, f func(config.Config, *tier5.Stores) (int64, error)) (int64, error) {
+func (s *Peers) call(ctx context.Context, p *tier5.Peer, f func(config.Config, *tier5.Stores) (int64, error)) (int64, error) {
 	there, err := p.Open(ctx)
 	if err != nil {
 		return 0, err

@@ -12,7 +12,7 @@ import (
 
 // InLeftFile describes the SQLite file in the data folder of a service on Postgres, if that file has rows or the text id of a user.
 // Otherwise it returns "". It does not matter how the service has moved.
-func (s *Service) InLeftFile(ctx context.Context, user likes.UserID) string {
+func (s *Remains) InLeftFile(ctx context.Context, user likes.UserID) string {
 	r := s.Migration()
 	isMoving := r.Exists() && r.BothOpen() && r.Exclusive()
 	reachedByErasures := s.Side.Embedded || isMoving

@@ -17,7 +17,7 @@ const lifetimeTTL = 10 * time.Second
 
 // InLog returns how long Kafka keeps an erased user's records. It asks the brokers, because kafka.retention applies only
 // when a topic is created.
-func (s *Service) InLog(ctx context.Context) erase.LogLifetime {
+func (s *Remains) InLog(ctx context.Context) erase.LogLifetime {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.readAt) > lifetimeTTL {
@@ -27,7 +27,7 @@ func (s *Service) InLog(ctx context.Context) erase.LogLifetime {
 	return s.lifetime
 }
 
-func (s *Service) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
+func (s *Remains) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
 	if s.Side.Embedded && s.HasFolderLog() {
 		all.Remains = "records with the user's numeric id in the data folder's log, until newer ones have filled their file"
 	}
@@ -55,7 +55,7 @@ func (s *Service) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
 const unknownLifetime = "Kafka records with the user's numeric id, if a topic whose settings could not be read keeps them longer"
 
 // addLifetime extends all by the topics of one region.
-func (s *Service) addLifetime(ctx context.Context, all *erase.LogLifetime, cfg config.Config) {
+func (s *Remains) addLifetime(ctx context.Context, all *erase.LogLifetime, cfg config.Config) {
 	lifetime, err := kafka.Lifetime(ctx, cfg.Kafka.Store(), append(s.topicsIn(cfg), cfg.Kafka.DeadLetterTopic)...)
 	assumed := (&kafka.Inspection{Retention: cfg.Kafka.Retention}).Lifetime()
 	if lifetime == kafka.Forever {
@@ -79,7 +79,7 @@ func addRemains(all *erase.LogLifetime, text string) {
 }
 
 // topicsIn returns the topics that may have the service's likes, including those that migrations have closed.
-func (s *Service) topicsIn(cfg config.Config) []string {
+func (s *Remains) topicsIn(cfg config.Config) []string {
 	r := s.Migration()
 	topics := slices.Clone(r.Retired)
 	for _, side := range r.Route {

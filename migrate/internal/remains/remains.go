@@ -12,11 +12,11 @@ import (
 	"likectl/pkg/erase"
 )
 
-// Service is the service that signs the receipts. It is safe for concurrent use.
-type Service struct {
+// Remains is the service that signs the receipts. It is safe for concurrent use.
+type Remains struct {
 	Config config.Config
 	Side   migrate.Side
-	Peers  *peers.Set
+	Peers  *peers.Peers
 	// Migration returns the newest migration record.
 	Migration func() *migrate.Record
 	// HasFolderLog reports whether the substitute for Kafka has ever run in the data folder.
@@ -28,7 +28,7 @@ type Service struct {
 }
 
 // OfMigrations describes the traces of an erased user that stay in the other stores of migrations.
-func (s *Service) OfMigrations() string {
+func (s *Remains) OfMigrations() string {
 	r := s.Migration()
 	if !r.Exists() {
 		return ""

@@ -19,10 +19,10 @@ import (
 	"likectl/pkg/store/sqlite"
 )
 
-func embeddedService(t *testing.T) *Service {
+func embeddedService(t *testing.T) *Remains {
 	cfg := config.Default()
 	cfg.Data = t.TempDir()
-	return &Service{Config: cfg, Side: sides.Of(cfg), Migration: func() *migrate.Record { return new(migrate.Record) }}
+	return &Remains{Config: cfg, Side: sides.SideOf(cfg), Migration: func() *migrate.Record { return new(migrate.Record) }}
 }
 
 func TestAReceiptNamesTheStoresThatMigrationsLeave(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 // A database that is restored to a time before partitions were added knows only the old topic. A command applies the rest
 // of that topic, and then binds the database to the new one, from which the aggregators catch up.
 
-// Closed is a topic that a migration has closed, with the databases that may still be bound to it.
-type Closed struct {
+// ClosedTopic is a topic that a migration has closed, with the databases that may still be bound to it.
+type ClosedTopic struct {
 	Topic string
 	// Config names the current topic.
 	Config    config.Config
@@ -25,7 +25,7 @@ type Closed struct {
 }
 
 // Log checks the closed topic, and derives its configuration from that of the current one.
-func (t Closed) Log(ctx context.Context, c kafka.Config) (kafka.Config, error) {
+func (t ClosedTopic) Log(ctx context.Context, c kafka.Config) (kafka.Config, error) {
 	closed := t.Topic
 	switch {
 	case len(t.Databases) == 0 || t.Config.Needs().Registers:
@@ -55,7 +55,7 @@ func partitionsOf(ctx context.Context, c kafka.Config) (int, error) {
 
 // unbound returns the databases that know the closed topic and not the configured one. If the first database is among them,
 // a running instance would write to the closed topic, so there must be none.
-func (t Closed) unbound(ctx context.Context) (all []*postgres.Store, _ error) {
+func (t ClosedTopic) unbound(ctx context.Context) (all []*postgres.Store, _ error) {
 	for _, db := range t.Databases {
 		current, err1 := db.Progress(ctx, t.Config.Kafka.Topic)
 		closed, err2 := db.Progress(ctx, t.Topic)
@@ -76,14 +76,14 @@ func (t Closed) unbound(ctx context.Context) (all []*postgres.Store, _ error) {
 }
 
 // Bind binds the databases to the current topic, and returns their number.
-func (t Closed) Bind(ctx context.Context) (int, error) {
+func (t ClosedTopic) Bind(ctx context.Context) (int, error) {
 	all, err := t.unbound(ctx)
 	if err != nil {
 		return 0, err
 	}
 	if slices.Contains(all, t.Databases[0]) {
 		from := migrate.Side{Tier: t.Config.Tier, Topic: t.Topic}
-		if err := migrate.RecordMove(ctx, t.Databases[0], from, sides.Of(t.Config)); err != nil {
+		if err := migrate.RecordMove(ctx, t.Databases[0], from, sides.SideOf(t.Config)); err != nil {
 			return 0, err
 		}
 	}

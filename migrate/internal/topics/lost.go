@@ -20,9 +20,9 @@ import (
 // appliedNote names the note which says that a command has applied a closed topic. Such a command moves no offsets.
 func appliedNote(topic string) string { return "applied topic " + topic }
 
-// Lost reports the topics with unapplied records that the migration record does not account for. Other checks report
+// LostTopics reports the topics with unapplied records that the migration record does not account for. Other checks report
 // a backend that cannot be read.
-func Lost(ctx context.Context, cfg config.Config, first *postgres.Store) (findings []doctor.Finding) {
+func LostTopics(ctx context.Context, cfg config.Config, first *postgres.Store) (findings []doctor.Finding) {
 	if first == nil || !cfg.Needs().Log || cfg.Needs().Registers {
 		return nil
 	}
@@ -62,11 +62,11 @@ func hasUnapplied(ctx context.Context, cfg config.Config, db *postgres.Store, to
 	})
 }
 
-// RefuseLost returns the first finding of [Lost] as a usage error. On SQLite, first is nil.
-func RefuseLost(ctx context.Context, cfg config.Config, first *postgres.Store) error {
+// RefuseLostTopics returns the first finding of [LostTopics] as a usage error. On SQLite, first is nil.
+func RefuseLostTopics(ctx context.Context, cfg config.Config, first *postgres.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	lost := Lost(ctx, cfg, first)
+	lost := LostTopics(ctx, cfg, first)
 	if len(lost) == 0 {
 		return nil
 	}

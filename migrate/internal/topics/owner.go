@@ -22,8 +22,8 @@ import (
 
 const claimNote = "topic claim"
 
-// Claim says how a store has come by its topic.
-type Claim struct {
+// TopicClaim says how a store has come by its topic.
+type TopicClaim struct {
 	// Inherited is set if the applied offsets are from before the store got a new identity.
 	Inherited bool `json:"inherited,omitzero"`
 	// Adopted is a topic that the operator has taken over from another store.
@@ -32,13 +32,13 @@ type Claim struct {
 }
 
 // Save stores the claim in a store's first database.
-func (c Claim) Save(ctx context.Context, db tables.Store) error {
+func (c TopicClaim) Save(ctx context.Context, db tables.Store) error {
 	text, _ := json.Marshal(c) // plain data
 	return db.SetNote(ctx, claimNote, string(text))
 }
 
-// User is a store in its relation to one topic.
-type User struct {
+// TopicUser is a store in its relation to one topic.
+type TopicUser struct {
 	identity  string
 	newcomer  bool
 	adoptedAt time.Time // earlier records of other stores are expected
@@ -50,14 +50,14 @@ type firstDatabase interface {
 	Tables() tables.Store
 }
 
-// ReadUser reads how the store with the given identity relates to a topic.
-func ReadUser(ctx context.Context, db firstDatabase, id, topic string) (User, error) {
-	user := User{identity: id}
+// ReadTopicUser reads how the store with the given identity relates to a topic.
+func ReadTopicUser(ctx context.Context, db firstDatabase, id, topic string) (TopicUser, error) {
+	user := TopicUser{identity: id}
 	text, err := db.Tables().Note(ctx, claimNote)
 	if err != nil {
 		return user, err
 	}
-	var claim Claim
+	var claim TopicClaim
 	_ = json.Unmarshal([]byte(text), &claim) // most stores have none
 	if claim.Adopted == topic {
 		user.adoptedAt = claim.AdoptedAt
@@ -70,7 +70,7 @@ func ReadUser(ctx context.Context, db firstDatabase, id, topic string) (User, er
 }
 
 // foreignRecords describes the newest records of another store. It returns "" if there are none.
-func (u User) foreignRecords(ctx context.Context, log kafka.WrittenTopic) (string, error) {
+func (u TopicUser) foreignRecords(ctx context.Context, log kafka.WrittenTopic) (string, error) {
 	writers, err := log.Writers(ctx)
 	for id, at := range writers {
 		if id != u.identity && at.After(u.adoptedAt) {
@@ -84,7 +84,7 @@ const sharedTopicAdvice = "give each store its own kafka.topic and kafka.dead_le
 	"if the other store has left the topic for good, run `likectl schema identity --adopt-topic` on this one"
 
 // Admit implements [kafka.Config.Admit].
-func (u User) Admit(ctx context.Context, log kafka.WrittenTopic) error {
+func (u TopicUser) Admit(ctx context.Context, log kafka.WrittenTopic) error {
 	if !u.newcomer {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (u User) Admit(ctx context.Context, log kafka.WrittenTopic) error {
 }
 
 // Check is Admit with a connection of its own.
-func (u User) Check(ctx context.Context, c kafka.Config) error {
+func (u TopicUser) Check(ctx context.Context, c kafka.Config) error {
 	if !u.newcomer {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (u User) Check(ctx context.Context, c kafka.Config) error {
 }
 
 // CheckDeadLetters fails if a replay would apply the dead letters of another store, whichever had the topic first.
-func (u User) CheckDeadLetters(ctx context.Context, k config.Kafka) error {
+func (u TopicUser) CheckDeadLetters(ctx context.Context, k config.Kafka) error {
 	c := k.Store()
 	c.Topic = k.DeadLetterTopic
 	u.newcomer = true
@@ -120,7 +120,7 @@ func withTopic(ctx context.Context, c kafka.Config, do func(*kafka.Log) error) e
 }
 
 // Findings reports records of other stores in the log and among the dead letters.
-func (u User) Findings(ctx context.Context, k config.Kafka) (all []doctor.Finding) {
+func (u TopicUser) Findings(ctx context.Context, k config.Kafka) (all []doctor.Finding) {
 	report := func(topic string, state doctor.State, means string) {
 		c := k.Store()
 		c.Topic = topic

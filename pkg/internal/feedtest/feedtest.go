@@ -28,7 +28,7 @@ type Database interface {
 	changes.Database
 	clusters.DB
 	store.Transfer
-	bulk.Writer
+	bulk.CatalogWriter
 	outbox.ListReader
 	Close() error
 }

@@ -18,18 +18,18 @@ const verdictLasts = 5 * time.Second
 // ErrOneNode marks the failure of one node among several. It says nothing about the health of the others.
 var ErrOneNode = errors.New("one node has failed")
 
-// ErrDown is the cause of a call that was not sent.
-var ErrDown = Blame(errors.New("the node does not answer health probes"))
+// ErrNodeDown is the cause of a call that was not sent.
+var ErrNodeDown = BlameNode(errors.New("the node does not answer health probes"))
 
-// Blame marks an error as [ErrOneNode], and keeps its message.
-func Blame(err error) error { return blamed{err} }
+// BlameNode marks an error as [ErrOneNode], and keeps its message.
+func BlameNode(err error) error { return blamed{err} }
 
 type blamed struct{ error }
 
 func (b blamed) Unwrap() []error { return []error{b.error, ErrOneNode} }
 
-// Health holds the results of the last probes. Its zero value has no node down, and it is safe for concurrent use.
-type Health struct {
+// Nodes holds the results of the last probes. Its zero value has no node down, and it is safe for concurrent use.
+type Nodes struct {
 	mu sync.Mutex
 	// failed and allFailed describe the last probe.
 	failed    map[string]error
@@ -43,7 +43,7 @@ type verdict struct {
 }
 
 // Down returns the nodes that are down, and since when. The caller must not modify the map.
-func (h *Health) Down() map[string]time.Time {
+func (h *Nodes) Down() map[string]time.Time {
 	v := h.verdict.Load()
 	if v == nil || len(v.down) == 0 || time.Since(v.at) > verdictLasts {
 		return nil
@@ -52,13 +52,13 @@ func (h *Health) Down() map[string]time.Time {
 }
 
 // IsDown reports whether calls to a node should fail at once.
-func (h *Health) IsDown(node string) bool {
+func (h *Nodes) IsDown(node string) bool {
 	_, down := h.Down()[node]
 	return down
 }
 
 // Record takes the nodes that failed a probe which others answered. A node is down after two such probes in a row.
-func (h *Health) Record(ctx context.Context, log *slog.Logger, failed map[string]error) {
+func (h *Nodes) Record(ctx context.Context, log *slog.Logger, failed map[string]error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	before := h.Down()
@@ -83,7 +83,7 @@ func (h *Health) Record(ctx context.Context, log *slog.Logger, failed map[string
 }
 
 // Forget is for a probe that no node passed. The backend's circuit breaker then takes over.
-func (h *Health) Forget() {
+func (h *Nodes) Forget() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.failed = nil
@@ -92,7 +92,7 @@ func (h *Health) Forget() {
 }
 
 // Suspicious reports whether any node failed the last probe.
-func (h *Health) Suspicious() bool {
+func (h *Nodes) Suspicious() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.allFailed || len(h.failed) > 0

@@ -10,10 +10,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Client returns a TLS configuration that trusts the certificate authorities in the file ca. If ca is "", it trusts the
+// ClientTLS returns a TLS configuration that trusts the certificate authorities in the file ca. If ca is "", it trusts the
 // system's authorities. If cert and key are set, it also presents a client certificate. Errors are ErrInvalid, and
 // begin with the name of the setting, such as ca_file.
-func Client(ca, cert, key string) (*tls.Config, error) {
+func ClientTLS(ca, cert, key string) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {
 		text, err := bounded.ReadText(ca)
@@ -51,17 +51,17 @@ func loadPair(certFile, keyFile string) (tls.Certificate, error) {
 	return tls.X509KeyPair(cert, key)
 }
 
-// Renewing is like [Client], but returns a function that reads the files again, for each new connection. While they are
+// RenewingTLS is like [ClientTLS], but returns a function that reads the files again, for each new connection. While they are
 // unusable, as in the middle of a renewal, it returns the last good configuration. The caller may change each result.
-func Renewing(ca, cert, key string) (func() *tls.Config, error) {
-	first, err := Client(ca, cert, key)
+func RenewingTLS(ca, cert, key string) (func() *tls.Config, error) {
+	first, err := ClientTLS(ca, cert, key)
 	if err != nil {
 		return nil, err
 	}
 	var last atomic.Pointer[tls.Config]
 	last.Store(first)
 	return func() *tls.Config {
-		if renewed, err := Client(ca, cert, key); err == nil {
+		if renewed, err := ClientTLS(ca, cert, key); err == nil {
 			last.Store(renewed)
 		}
 		return last.Load().Clone()

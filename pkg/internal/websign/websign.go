@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Keys parses one or more secrets that are separated by white space.
-func Keys(secrets string) (keys [][]byte, err error) {
+// WebhookKeys parses one or more secrets that are separated by white space.
+func WebhookKeys(secrets string) (keys [][]byte, err error) {
 	words := strings.Fields(secrets)
 	for _, word := range words {
 		if key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(word, "whsec_")); err == nil && len(key) >= 24 && len(key) <= 64 {
@@ -23,8 +23,8 @@ func Keys(secrets string) (keys [][]byte, err error) {
 	return keys, nil
 }
 
-// Signature returns one entry of the header Webhook-Signature.
-func Signature(key []byte, id, timestamp string, body []byte) string {
+// WebhookSignature returns one entry of the header Webhook-WebhookSignature.
+func WebhookSignature(key []byte, id, timestamp string, body []byte) string {
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte(id + "." + timestamp + "."))
 	mac.Write(body)

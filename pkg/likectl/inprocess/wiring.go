@@ -210,7 +210,7 @@ func (c copies) Erase(ctx context.Context, user likes.UserID) error {
 // catalog keeps the items and their merges consistent.
 type catalog struct{ backend.Store }
 
-func (c catalog) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
+func (c catalog) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
 	return c.merges().WriteCatalog(ctx, c.Store, b)
 }
 

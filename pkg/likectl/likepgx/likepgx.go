@@ -32,7 +32,7 @@ func Pool(pool *pgxpool.Pool, schema string, secret []byte) inprocess.Database {
 	return func(ctx context.Context, _ *lifecycle.Stack, log *slog.Logger) (b backend.Backend, err error) {
 		secret := secret
 		if len(secret) == 0 {
-			if secret, err = secretenv.Read(); err != nil {
+			if secret, err = secretenv.SecretFromEnv(); err != nil {
 				return b, err
 			}
 		}

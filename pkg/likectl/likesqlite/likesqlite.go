@@ -21,7 +21,7 @@ func Folder(path string) inprocess.Database {
 		if err := identity.CheckSecret(path); err != nil {
 			return b, err
 		}
-		if err := folderfile.Check(ctx, path); err != nil {
+		if err := folderfile.CheckFolder(ctx, path); err != nil {
 			return b, err
 		}
 		identity.WarnOfLostSecret(path, log)
@@ -30,16 +30,16 @@ func Folder(path string) inprocess.Database {
 			return b, err
 		}
 		opened.Push("data folder", func(context.Context) error { return dir.Close() })
-		db, err := folderfile.Open(ctx, dir, sqlite.Open)
+		db, err := folderfile.OpenFolder(ctx, dir, sqlite.Open)
 		if err != nil {
 			return b, err
 		}
 		opened.Push("sqlite", func(context.Context) error { return db.Close() })
-		id, err := identity.Of(ctx, db.Tables())
+		id, err := identity.Identity(ctx, db.Tables())
 		if err != nil {
 			return b, err
 		}
-		if err := identity.Embedded(path, id, dir.Secret()).Record(path); err != nil {
+		if err := identity.ServedEmbedded(path, id, dir.Secret()).Record(path); err != nil {
 			return b, err
 		}
 		return backend.Backend{Store: db, Engine: "sqlite", Secret: dir.Secret(), Folder: dir.Path()}, nil

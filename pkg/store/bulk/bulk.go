@@ -12,28 +12,28 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Table is the kind of rows in a batch.
-type Table string
+// CatalogTable is the kind of rows in a batch.
+type CatalogTable string
 
 // The tables to which a batch can be written.
 const (
-	Items   Table = "items"
-	Blocks  Table = "blocks"
-	Follows Table = "follows"
+	ItemsTable   CatalogTable = "items"
+	BlocksTable  CatalogTable = "blocks"
+	FollowsTable CatalogTable = "follows"
 	// Topics takes rows of Items, and writes only their topics.
-	Topics Table = "topics"
+	Topics CatalogTable = "topics"
 )
 
 // Actions returns the words for adding and for removing a block or a follow.
-func (t Table) Actions() (add, remove string) {
-	if t == Blocks {
+func (t CatalogTable) Actions() (add, remove string) {
+	if t == BlocksTable {
 		return "block", "unblock"
 	}
 	return "follow", "unfollow"
 }
 
-// Row is one change. For an item, a zero field keeps the stored value.
-type Row struct {
+// CatalogRow is one change. For an item, a zero field keeps the stored value.
+type CatalogRow struct {
 	// Item is the item to change. In a block, it is the item that the user Target may not access.
 	Item likes.Item `json:"item,omitzero"`
 	// User is the owner, the blocker or the follower.
@@ -52,14 +52,14 @@ type Row struct {
 }
 
 // restricts reports whether the change may hide an item or its counts.
-func (r Row) restricts() bool {
+func (r CatalogRow) restricts() bool {
 	hides := r.HideCounts != nil && *r.HideCounts
 	return hides || r.Level > visibility.Public || r.State > visibility.Live
 }
 
 // NoWiderThan returns the row without the fields that would make a stored item or its counts more visible. Another owner
 // is one of them: that user and their followers would see it, and the first owner's blocks would end.
-func (r Row) NoWiderThan(stored visibility.Item) Row {
+func (r CatalogRow) NoWiderThan(stored visibility.Item) CatalogRow {
 	if stored.Owner != 0 && r.User != stored.Owner {
 		r.User = 0
 	}
@@ -75,8 +75,8 @@ func (r Row) NoWiderThan(stored visibility.Item) Row {
 	return r
 }
 
-// ItemChange returns a row of [Items] as a single change.
-func (r Row) ItemChange() store.ItemChange {
+// ItemChange returns a row of [ItemsTable] as a single change.
+func (r CatalogRow) ItemChange() store.ItemChange {
 	c := store.ItemChange{Item: r.Item, Level: r.Level, State: r.State, HideCounts: r.HideCounts, Locked: r.Locked}
 	if r.User != 0 {
 		c.Owner = &r.User
@@ -84,43 +84,43 @@ func (r Row) ItemChange() store.ItemChange {
 	return c
 }
 
-// Block returns a row of [Blocks] as a single block.
-func (r Row) Block() store.Block {
+// Block returns a row of [BlocksTable] as a single block.
+func (r CatalogRow) Block() store.Block {
 	return store.Block{Blocker: r.User, Item: r.Item, Blocked: r.Target}
 }
 
-// Follow returns a row of [Follows] as a single follow.
-func (r Row) Follow() store.Follow { return store.Follow{Follower: r.User, Followee: r.Target} }
+// Follow returns a row of [FollowsTable] as a single follow.
+func (r CatalogRow) Follow() store.Follow { return store.Follow{Follower: r.User, Followee: r.Target} }
 
 // Check returns ErrInvalid unless the row can be written to the table.
-func (t Table) Check(r Row) error {
+func (t CatalogTable) Check(r CatalogRow) error {
 	switch {
 	case r.User != 0 && r.User == r.Target: // checked first: the errors below would show a text id's internal key
 		action, _ := t.Actions()
 		return likes.Errorf(likes.ErrInvalid, "both users are the same: nobody can %s themselves", action)
-	case r.Topic != nil && CheckTopic(*r.Topic) != nil:
-		return CheckTopic(*r.Topic)
-	case (t == Items || t == Topics) && r.Target == 0 && !r.Remove:
+	case r.Topic != nil && CheckItemTopic(*r.Topic) != nil:
+		return CheckItemTopic(*r.Topic)
+	case (t == ItemsTable || t == Topics) && r.Target == 0 && !r.Remove:
 		return r.ItemChange().Validate()
-	case t == Blocks:
+	case t == BlocksTable:
 		return r.Block().Validate()
-	case t == Follows && r.Item == likes.Item{}:
+	case t == FollowsTable && r.Item == likes.Item{}:
 		return r.Follow().Validate()
 	default:
 		return likes.Errorf(likes.ErrInvalid, "it is not a row of the table %q", t)
 	}
 }
 
-// Batch is up to [likes.MaxApply] rows of one table. A later row overrides an earlier one.
-type Batch struct {
-	Table Table `json:"table"`
-	Rows  []Row `json:"rows"`
-	// NeverWiden applies [Row.NoWiderThan] to each item, atomically with its write.
+// CatalogBatch is up to [likes.MaxApply] rows of one table. A later row overrides an earlier one.
+type CatalogBatch struct {
+	Table CatalogTable `json:"table"`
+	Rows  []CatalogRow `json:"rows"`
+	// NeverWiden applies [CatalogRow.NoWiderThan] to each item, atomically with its write.
 	NeverWiden bool `json:"never_widen,omitzero"`
 }
 
 // Narrow returns the row to write over a stored item, and reports whether NeverWiden has changed it.
-func (b Batch) Narrow(r Row, stored visibility.Item) (Row, bool) {
+func (b CatalogBatch) Narrow(r CatalogRow, stored visibility.Item) (CatalogRow, bool) {
 	if !b.NeverWiden {
 		return r, false
 	}
@@ -128,11 +128,11 @@ func (b Batch) Narrow(r Row, stored visibility.Item) (Row, bool) {
 	return narrowed, narrowed != r
 }
 
-// Result is the outcome of a batch.
-type Result struct {
+// CatalogResult is the outcome of a batch.
+type CatalogResult struct {
 	// Changed is the number of items, blocks or follows that differ from before the batch.
 	Changed int `json:"changed"`
-	// NotWidened is the number of stored items that [Batch.NeverWiden] has kept more restricted than their rows.
+	// NotWidened is the number of stored items that [CatalogBatch.NeverWiden] has kept more restricted than their rows.
 	NotWidened int `json:"not_widened,omitzero"`
 	// Erased holds the indexes of the rows that refer to an erased user. If such a row is a block or a follow, it is
 	// skipped. If it is an item, the item is stored without an owner, because skipping the row would leave the item
@@ -142,16 +142,16 @@ type Result struct {
 	Merged []int `json:"merged,omitempty"`
 }
 
-// Writer stores batches.
-type Writer interface {
+// CatalogWriter stores batches.
+type CatalogWriter interface {
 	// WriteCatalog stores a batch in one transaction. It is idempotent, and its errors are those
 	// of [store.Catalog] except ErrErased.
-	WriteCatalog(ctx context.Context, b Batch) (Result, error)
+	WriteCatalog(ctx context.Context, b CatalogBatch) (CatalogResult, error)
 }
 
 // Fold validates the batch and returns one row per key. The rows are in key order, so that
 // concurrent batches take their locks in the same order.
-func (b Batch) Fold() ([]Row, error) {
+func (b CatalogBatch) Fold() ([]CatalogRow, error) {
 	if err := likes.CheckApply(len(b.Rows)); err != nil {
 		return nil, err
 	}
@@ -176,16 +176,16 @@ func (b Batch) Fold() ([]Row, error) {
 	return rows, nil
 }
 
-func (t Table) compareKeys(a, b Row) int {
+func (t CatalogTable) compareKeys(a, b CatalogRow) int {
 	byItem := cmp.Or(cmp.Compare(a.Item.Type, b.Item.Type), cmp.Compare(a.Item.ID, b.Item.ID))
-	if t == Items || t == Topics {
+	if t == ItemsTable || t == Topics {
 		return byItem
 	}
 	return cmp.Or(byItem, cmp.Compare(a.User, b.User), cmp.Compare(a.Target, b.Target))
 }
 
 // Users returns the distinct users that the batch names.
-func (b Batch) Users() []likes.UserID {
+func (b CatalogBatch) Users() []likes.UserID {
 	users := make([]likes.UserID, 0, 2*len(b.Rows))
 	for _, r := range b.Rows {
 		users = append(users, r.User, r.Target)
@@ -195,13 +195,13 @@ func (b Batch) Users() []likes.UserID {
 }
 
 // Stores reports whether writing the row would store the id of one of the users.
-func (r Row) Stores(users []likes.UserID) bool {
+func (r CatalogRow) Stores(users []likes.UserID) bool {
 	return !r.Remove && (slices.Contains(users, r.User) || slices.Contains(users, r.Target))
 }
 
 // Result returns the result of the batch, given which of its users are erased.
-func (b Batch) Result(changed int, erased []likes.UserID) Result {
-	result := Result{Changed: changed, Erased: []int{}}
+func (b CatalogBatch) Result(changed int, erased []likes.UserID) CatalogResult {
+	result := CatalogResult{Changed: changed, Erased: []int{}}
 	for i, r := range b.Rows {
 		if r.Stores(erased) {
 			result.Erased = append(result.Erased, i)
@@ -212,17 +212,17 @@ func (b Batch) Result(changed int, erased []likes.UserID) Result {
 
 // Invalidate drops the entries that the batch affects from g's cache. Call it even if the write failed, because the
 // batch may still have been applied.
-func (b Batch) Invalidate(g *visibility.Guard) {
+func (b CatalogBatch) Invalidate(g *visibility.Guard) {
 	for _, r := range b.Rows {
 		switch {
-		case b.Table == Blocks && r.Item != likes.Item{}:
+		case b.Table == BlocksTable && r.Item != likes.Item{}:
 			g.ForgetItem(r.Item)
 			g.ForgetUsers(r.Target)
-		case b.Table == Items && r.restricts():
+		case b.Table == ItemsTable && r.restricts():
 			g.ForgetRestricted(r.Item)
 		case r.Item != likes.Item{}:
 			g.ForgetItem(r.Item)
-		case b.Table == Blocks:
+		case b.Table == BlocksTable:
 			g.ForgetUsers(r.User, r.Target)
 		default:
 			g.ForgetUsers(r.User)

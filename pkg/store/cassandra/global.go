@@ -20,7 +20,7 @@ const (
 	globalKey     = " WHERE counter = ? AND item_type = ? AND item_id = ?"
 )
 
-// Global implements [global.Store] in a keyspace that has replicas in every region's data centre.
+// Global implements [global.GlobalCounts] in a keyspace that has replicas in every region's data centre.
 // Each region writes its own rows, at LOCAL_QUORUM.
 type Global struct {
 	s           Store
@@ -33,10 +33,10 @@ func OpenGlobal(c Config, datacenters []string) *Global {
 	return &Global{s: Store{cfg: c}, datacenters: slices.Compact(slices.Sorted(slices.Values(datacenters)))}
 }
 
-// Close implements [global.Store].
+// Close implements [global.GlobalCounts].
 func (g *Global) Close() error { return g.s.Close() }
 
-// SchemaUp implements [global.Store]. It does not alter a keyspace that exists.
+// SchemaUp implements [global.GlobalCounts]. It does not alter a keyspace that exists.
 func (g *Global) SchemaUp(ctx context.Context) error {
 	c := g.s.cfg
 	c.Timeout = max(c.Timeout, schemaTimeout)
@@ -90,37 +90,37 @@ func globalKeyOf(k store.Key, more ...any) []any {
 	return append([]any{int16(k.Counter), int16(k.Item.Type), int64(k.Item.ID)}, more...)
 }
 
-// Put implements [global.Store].
-func (g *Global) Put(ctx context.Context, counts []global.Count) error {
+// Put implements [global.GlobalCounts].
+func (g *Global) Put(ctx context.Context, counts []global.RegionCount) error {
 	return g.do(ctx, len(counts), func(ctx context.Context, on *gocql.Session, i int) error {
 		c := counts[i]
 		return on.Query("INSERT INTO like_counts"+globalValues+" USING TIMESTAMP ?", globalKeyOf(c.Key, c.Region, c.N, c.Version, c.At, c.At.UnixMicro())...).WithContext(ctx).Exec()
 	})
 }
 
-// Record implements [global.Store].
-func (g *Global) Record(ctx context.Context, counts []global.Count, keep time.Duration) error {
+// Record implements [global.GlobalCounts].
+func (g *Global) Record(ctx context.Context, counts []global.RegionCount, keep time.Duration) error {
 	return g.do(ctx, len(counts), func(ctx context.Context, on *gocql.Session, i int) error {
 		c := counts[i]
 		return on.Query("INSERT INTO like_count_versions"+globalValues+" USING TTL ?", globalKeyOf(c.Key, c.Region, c.N, c.Version, c.At, int(keep.Seconds()))...).WithContext(ctx).Exec()
 	})
 }
 
-// Get implements [global.Store].
-func (g *Global) Get(ctx context.Context, k store.Key) ([]global.Count, error) {
+// Get implements [global.GlobalCounts].
+func (g *Global) Get(ctx context.Context, k store.Key) ([]global.RegionCount, error) {
 	return g.read(ctx, "like_counts"+globalKey, k)
 }
 
-// Versions implements [global.Store].
-func (g *Global) Versions(ctx context.Context, k store.Key, region string, limit int) ([]global.Count, error) {
+// Versions implements [global.GlobalCounts].
+func (g *Global) Versions(ctx context.Context, k store.Key, region string, limit int) ([]global.RegionCount, error) {
 	return g.read(ctx, "like_count_versions"+globalKey+" AND region = ? LIMIT ?", k, region, limit)
 }
 
-func (g *Global) read(ctx context.Context, from string, k store.Key, more ...any) (counts []global.Count, err error) {
+func (g *Global) read(ctx context.Context, from string, k store.Key, more ...any) (counts []global.RegionCount, err error) {
 	err = g.do(ctx, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
 		counts = nil
 		rows := on.Query("SELECT region, count, version, as_of FROM "+from, globalKeyOf(k, more...)...).WithContext(ctx).Iter()
-		for c := (global.Count{Key: k}); rows.Scan(&c.Region, &c.N, &c.Version, &c.At); {
+		for c := (global.RegionCount{Key: k}); rows.Scan(&c.Region, &c.N, &c.Version, &c.At); {
 			counts = append(counts, c)
 		}
 		return rows.Close()

@@ -37,7 +37,7 @@ type DB interface {
 type Member interface {
 	DB
 	store.Transfer
-	bulk.Writer
+	bulk.CatalogWriter
 	ids.Store
 	journal.Store
 	visibility.RowSource

@@ -32,18 +32,18 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 	return now, changed, err
 }
 
-// WriteCatalog implements [bulk.Writer] with one transaction per database. Partial success is ErrUncertain.
-func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
-	if b.Table != bulk.Items {
+// WriteCatalog implements [bulk.CatalogWriter] with one transaction per database. Partial success is ErrUncertain.
+func (s *Store) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+	if b.Table != bulk.ItemsTable {
 		return s.dbs[0].WriteCatalog(ctx, b)
 	}
 	if _, err := b.Fold(); err != nil {
-		return bulk.Result{}, err
+		return bulk.CatalogResult{}, err
 	}
 	var mu sync.Mutex
-	sum, divided := bulk.Result{Erased: []int{}}, false
+	sum, divided := bulk.CatalogResult{Erased: []int{}}, false
 	err := s.byHome(ctx, len(b.Rows), func(i int) likes.Item { return b.Rows[i].Item }, false, func(ctx context.Context, p part) error {
-		result, err := s.writeItems(ctx, p.cluster, bulk.Batch{Table: b.Table, Rows: pick(p, b.Rows), NeverWiden: b.NeverWiden})
+		result, err := s.writeItems(ctx, p.cluster, bulk.CatalogBatch{Table: b.Table, Rows: pick(p, b.Rows), NeverWiden: b.NeverWiden})
 		mu.Lock()
 		defer mu.Unlock()
 		sum.Changed += result.Changed
@@ -55,7 +55,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 		return err
 	})
 	if err != nil && divided {
-		return bulk.Result{}, likes.Errorf(likes.ErrUncertain, "some of the items may have been stored; repeating is safe: %s", err.Error())
+		return bulk.CatalogResult{}, likes.Errorf(likes.ErrUncertain, "some of the items may have been stored; repeating is safe: %s", err.Error())
 	}
 	slices.Sort(sum.Erased)
 	return sum, err
@@ -63,18 +63,18 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 
 // writeItems stores items in their database, and their topics in the first. If these differ, it cannot tell whether the
 // same items changed in both, and reports the larger number.
-func (s *Store) writeItems(ctx context.Context, cluster int, items bulk.Batch) (bulk.Result, error) {
+func (s *Store) writeItems(ctx context.Context, cluster int, items bulk.CatalogBatch) (bulk.CatalogResult, error) {
 	db := s.dbs[cluster]
 	rows := items.Rows
 	if cluster == 0 || !items.HasTopics() {
 		return db.WriteCatalog(ctx, items)
 	}
-	items.Rows = tables.Map(rows, func(r bulk.Row) bulk.Row { r.Topic = nil; return r })
+	items.Rows = tables.Map(rows, func(r bulk.CatalogRow) bulk.CatalogRow { r.Topic = nil; return r })
 	result, err := db.WriteCatalog(ctx, items)
 	if err != nil {
 		return result, err
 	}
-	topics, err := s.dbs[0].WriteCatalog(ctx, bulk.Batch{Table: bulk.Topics, Rows: rows})
+	topics, err := s.dbs[0].WriteCatalog(ctx, bulk.CatalogBatch{Table: bulk.Topics, Rows: rows})
 	if result.Changed = max(result.Changed, topics.Changed); err != nil {
 		return result, likes.Errorf(likes.ErrUncertain, "the items are stored, but perhaps not their topics; repeating is safe: %s", err.Error())
 	}

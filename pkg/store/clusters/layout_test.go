@@ -101,9 +101,9 @@ func (s *spreading) move(on bool, before step) error {
 // change gives all items another level, and adds names.
 func (s *spreading) change(through raw) {
 	s.level = s.level%3 + 1
-	b := bulk.Batch{Table: bulk.Items}
+	b := bulk.CatalogBatch{Table: bulk.ItemsTable}
 	for _, item := range s.items {
-		b.Rows = append(b.Rows, bulk.Row{Item: item, User: itemsOwner, Level: s.level})
+		b.Rows = append(b.Rows, bulk.CatalogRow{Item: item, User: itemsOwner, Level: s.level})
 	}
 	result, err := through.WriteCatalog(s.Context(), b)
 	require.NoError(s, err)
@@ -346,14 +346,14 @@ func TestCachedItemsFollowAMove(t *testing.T) {
 	}
 }
 
-// breaker counts failures, and refuses all calls while it is open.
-type breaker struct {
-	ladder.Guard
+// fakeBreaker counts failures, and refuses all calls while it is open.
+type fakeBreaker struct {
+	ladder.Breaker
 	open     bool
 	failures int
 }
 
-func (b *breaker) Do(ctx context.Context, step func(context.Context) error) (err error) {
+func (b *fakeBreaker) Do(ctx context.Context, step func(context.Context) error) (err error) {
 	if b.open {
 		return likes.ErrUnavailable
 	}
@@ -364,10 +364,10 @@ func (b *breaker) Do(ctx context.Context, step func(context.Context) error) (err
 }
 
 func TestAnOutageCountsOnlyAgainstItsDatabase(t *testing.T) {
-	s, first, home := newSpreading(t), &breaker{}, spread(3)
+	s, first, home := newSpreading(t), &fakeBreaker{}, spread(3)
 	require.NoError(t, s.move(true, nil))
 	db := s.instance()
-	do := db.Guard([]ladder.Guard{first, &breaker{}, &breaker{open: true}})
+	do := db.Guard([]ladder.Breaker{first, &fakeBreaker{}, &fakeBreaker{open: true}})
 	for _, item := range s.items {
 		err := do(t.Context(), func(ctx context.Context) error {
 			return db.Facts(ctx, 1, []likes.Item{item}, make([]visibility.Facts, 1))

@@ -9,12 +9,12 @@ import (
 	"likectl/pkg/store/readahead"
 )
 
-// ReadAhead implements [readahead.Store] by merging the scans of all databases.
-func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.Scan {
+// ReadAhead implements [readahead.ReadAheadStore] by merging the scans of all databases.
+func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.EdgeScan {
 	joined := &joinedScan{plain: s, version: s.follow.Map().Version}
 	joined.ahead = &Store{slots: s.slots, follow: s.follow, dbs: slices.Clone(s.dbs), router: s.router}
 	for c, db := range s.dbs {
-		if scan := readahead.Begin(ctx, db, only); scan != nil {
+		if scan := readahead.BeginScan(ctx, db, only); scan != nil {
 			joined.scans = append(joined.scans, scan)
 			joined.ahead.dbs[c] = scannedDB{db, scan}
 		}
@@ -28,7 +28,7 @@ func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.Sca
 // joinedScan reads through ahead, whose databases serve pages from their scans, and falls back to plain.
 type joinedScan struct {
 	plain, ahead *Store
-	scans        []readahead.Scan
+	scans        []readahead.EdgeScan
 	version      int64 // of the slot map when the scan began
 }
 
@@ -65,7 +65,7 @@ func (j *joinedScan) Close() {
 // scannedDB is a database that serves its pages from a scan.
 type scannedDB struct {
 	Member
-	scan readahead.Scan
+	scan readahead.EdgeScan
 }
 
 func (d scannedDB) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {

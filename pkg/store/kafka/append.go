@@ -93,7 +93,7 @@ func (l *Log) Append(ctx context.Context, parts []store.Part) {
 		}
 		leader := leaders[parts[i].Partition]
 		if l.isBlocked(parts[i].Partition, leader) {
-			parts[i].Err = l.appendErr(parts[i].Partition, len(parts[i].Records), nodes.ErrDown)
+			parts[i].Err = l.appendErr(parts[i].Partition, len(parts[i].Records), nodes.ErrNodeDown)
 			continue
 		}
 		r := l.request(&all, leader)

@@ -138,7 +138,7 @@ func (c *Config) dialer() (func(ctx context.Context, network, addr string) (net.
 	if !c.TLS {
 		return nil, nil
 	}
-	current, err := tlsfiles.Renewing(c.CAFile, c.CertFile, c.KeyFile)
+	current, err := tlsfiles.RenewingTLS(c.CAFile, c.CertFile, c.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("kafka.%w", err)
 	}

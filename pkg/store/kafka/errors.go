@@ -59,7 +59,7 @@ func unsent(err error) bool {
 	var early *produce.Error
 	var op *net.OpError
 	switch {
-	case errors.As(err, &early), errors.Is(err, nodes.ErrDown):
+	case errors.As(err, &early), errors.Is(err, nodes.ErrNodeDown):
 		return true
 	case errors.Is(err, protocol.ErrNoLeader), errors.Is(err, protocol.ErrNoTopic), errors.Is(err, protocol.ErrNoPartition):
 		return true
@@ -72,7 +72,7 @@ func unsent(err error) bool {
 // written.
 func (l *Log) appendErr(partition, n int, err error) error {
 	if stale(err) && l.hasSeveralLeaders() {
-		err = nodes.Blame(err)
+		err = nodes.BlameNode(err)
 	}
 	var code driver.Error
 	switch {

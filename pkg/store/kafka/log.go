@@ -46,7 +46,7 @@ type Log struct {
 	requests   sync.Pool // holds *request values for reuse
 	packed     protocol.Attributes
 	polls      *polls
-	health     nodes.Health
+	health     nodes.Nodes
 }
 
 var _ store.Log = (*Log)(nil)

@@ -8,36 +8,36 @@ import (
 	"likectl/pkg/store"
 )
 
-// Query asks for the counts of some items, and for one user's edges to some items. Either list may be empty.
-type Query struct {
+// PageQuery asks for the counts of some items, and for one user's edges to some items. Either list may be empty.
+type PageQuery struct {
 	CountsOf, EdgesOf []likes.Item
 	User              likes.UserID
 }
 
-// Result holds the stored rows that a [Query] asks for.
-type Result struct {
-	// Counts has the rows of each item in Query.CountsOf. Results may share them.
-	Counts [][]Count
-	Edges  []Edge
+// PageResult holds the stored rows that a [PageQuery] asks for.
+type PageResult struct {
+	// Counts has the rows of each item in PageQuery.CountsOf. Results may share them.
+	Counts [][]PageCount
+	Edges  []PageEdge
 }
 
-// Count is one count of an item.
-type Count struct {
+// PageCount is one count of an item.
+type PageCount struct {
 	store.CountRow
 	Counter likes.Counter
 }
 
-// Edge is a like or an unlike of the item Query.EdgesOf[At].
-type Edge struct {
+// PageEdge is a like or an unlike of the item PageQuery.EdgesOf[At].
+type PageEdge struct {
 	likes.Register
 	Counter likes.Counter
 	At      int
 }
 
-// Reader is an optional interface of a store.
-type Reader interface {
+// PageReader is an optional interface of a store.
+type PageReader interface {
 	// IndexedByItem reports whether ReadPages has its indexes. Without them it scans whole tables.
 	IndexedByItem(ctx context.Context) bool
 	// ReadPages answers all queries from one snapshot.
-	ReadPages(ctx context.Context, queries []*Query, out []Result) error
+	ReadPages(ctx context.Context, queries []*PageQuery, out []PageResult) error
 }

@@ -26,9 +26,9 @@ func TestBulkIsOneStatementAndIsRolledBackIfLate(t *testing.T) {
 		create trigger counted before insert on follows execute function count_statement()`)
 	require.NoError(t, err)
 	follow := func(target likes.UserID) (statements int64) {
-		b := bulk.Batch{Table: bulk.Follows}
+		b := bulk.CatalogBatch{Table: bulk.FollowsTable}
 		for n := range likes.UserID(likes.MaxApply) {
-			b.Rows = append(b.Rows, bulk.Row{User: n + 10, Target: target})
+			b.Rows = append(b.Rows, bulk.CatalogRow{User: n + 10, Target: target})
 		}
 		result, err := r.WriteCatalog(t.Context(), b)
 		require.NoError(t, err)

@@ -209,7 +209,7 @@ func (i *Inspector) schema(ctx context.Context, found *Inspection) error {
 
 	selectDenied := slices.ContainsFunc(found.Denied, func(p string) bool { return strings.HasPrefix(p, "select") })
 	if found.Schema == nil && !selectDenied {
-		var key userhash.Key
+		var key userhash.UserHashKey
 		err := i.conn.QueryRow(ctx, stateOfStoreSQL).Scan((*[16]byte)(&key), &found.Erased, &found.Secret, &found.MovingSlots, &found.MovingItems)
 		if err != nil {
 			return err

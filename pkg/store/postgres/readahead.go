@@ -38,8 +38,8 @@ const maxRestarts = 3
 
 var errMerged = errors.New("users were merged meanwhile")
 
-// ReadAhead implements [readahead.Store].
-func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.Scan {
+// ReadAhead implements [readahead.ReadAheadStore].
+func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.EdgeScan {
 	snapshot := func(ctx context.Context, f func(snapshotReader) error) error {
 		return s.tableStore().snapshot(ctx, s.withServer, f)
 	}
@@ -48,7 +48,7 @@ func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.Sca
 
 // ReadAheadOn is like ReadAhead, but sorts and reads the edges on a replica that has reached m. It returns nil without
 // hot_standby_feedback, because the scan's long snapshot would then stop the replica's replay.
-func (s *Store) ReadAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) readahead.Scan {
+func (s *Store) ReadAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) readahead.EdgeScan {
 	scan := s.readAheadOn(ctx, r, m, only)
 	if scan != nil && r.s.setting(ctx, "hot_standby_feedback") != "on" {
 		s.log.WarnContext(ctx, "the replica is read key by key, which is slow on a large store; to read it in sequence, turn its hot_standby_feedback on",
@@ -59,7 +59,7 @@ func (s *Store) ReadAheadOn(ctx context.Context, r *Replica, m Moment, only like
 	return scan
 }
 
-func (s *Store) readAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) readahead.Scan {
+func (s *Store) readAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) readahead.EdgeScan {
 	snapshot := func(ctx context.Context, f func(snapshotReader) error) error { return r.snapshot(ctx, m, f) }
 	byKey := func(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
 		return r.WalkEdgesSince(ctx, m, after, limit)
@@ -69,7 +69,7 @@ func (s *Store) readAheadOn(ctx context.Context, r *Replica, m Moment, only like
 
 type walkFunc func(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error)
 
-func (s *Store) readAhead(ctx context.Context, source sortedScan, byKey walkFunc) readahead.Scan {
+func (s *Store) readAhead(ctx context.Context, source sortedScan, byKey walkFunc) readahead.EdgeScan {
 	size, err := s.tableStore().size(ctx, tables.Edges)
 	if err != nil || size < s.scanLimits.small || size > maxSlices*s.scanLimits.sorted {
 		return nil // the caller's first page reports a failure

@@ -57,9 +57,9 @@ func (s scanned) requireReadAhead(t *testing.T) {
 	require.NotContains(t, s.log.String(), "key by key")
 }
 
-func beginScan(t *testing.T, db any, only likes.Counter) readahead.Scan {
+func beginScan(t *testing.T, db any, only likes.Counter) readahead.EdgeScan {
 	t.Helper()
-	scan := readahead.Begin(t.Context(), db, only)
+	scan := readahead.BeginScan(t.Context(), db, only)
 	require.NotNil(t, scan)
 	t.Cleanup(scan.Close)
 	return scan

@@ -18,7 +18,7 @@ import (
 // a restart, so every new run of the server is checked before its first connection is used.
 
 // Readmit checks a database through a passive connection of its own.
-type Readmit func(context.Context, tables.Store, registry.Registry) error
+type Readmit func(context.Context, tables.Store, registry.MigrationRegistry) error
 
 // readmitTimeout limits the check, because the pool sets no deadline while it prepares a connection.
 const readmitTimeout = 30 * time.Second

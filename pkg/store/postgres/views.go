@@ -53,14 +53,14 @@ from pg_attribute where attrelid in (to_regclass('likectl_likes'), to_regclass('
 
 func viewsSQL(schema string, text ids.Text) string {
 	parts := fmt.Sprintf("likectl_view_parts(%t, %t)", text.Users, text.Items)
-	d := views.Dialect{
+	d := views.ViewDialect{
 		Parts: parts, OrderedJoin: "join", Broad: "%s", Narrow: "%s", Usable: "exists (select from " + parts + ")",
 		LikedAt: "case when e.liked_at <= '2020-01-01 00:00:00Z' or e.liked_at >= '2020-01-01 00:00:01Z' then e.liked_at end", // see likes.Member.Dated
 	}
-	refusal := views.Refusal("closed",
+	refusal := views.ViewRefusalSQL("closed",
 		`(profile->>'tier')::int > 2 or exists (select from likectl_placements) or exists (select from likectl_slots where cluster > 0 or btrim(home, '\x00') <> '')`,
 		"not profile->'text_ids' @> jsonb_build_object('users', text_users, 'items', text_items)")
-	return fmt.Sprintf(viewPartsSQL, schema, refusal, views.Parts(configuredSQL)) +
+	return fmt.Sprintf(viewPartsSQL, schema, refusal, views.ViewPartsSQL(configuredSQL)) +
 		"create or replace view likectl_counts as" + d.Counts(text) + "; create or replace view likectl_likes as" + d.Likes(text) +
 		"; create or replace view likectl_items as" + d.Items(text)
 }

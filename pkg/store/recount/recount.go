@@ -16,41 +16,41 @@ import (
 	"likectl/pkg/store"
 )
 
-// Range is the part [From, To) of a log partition.
-type Range struct {
+// RecountRange is the part [From, To) of a log partition.
+type RecountRange struct {
 	Partition int   `json:"partition"`
 	From      int64 `json:"from"`
 	To        int64 `json:"to"`
 }
 
-// Start is a restart, failover or restore of a database.
-type Start struct {
+// DatabaseStart is a restart, failover or restore of a database.
+type DatabaseStart struct {
 	At time.Time
 	// Offsets has the applied offsets that it began with, by partition. It is nil if they are unknown.
 	Offsets map[int]int64
 }
 
-// State is the recount of one topic in one database.
-type State struct {
+// Recount is the recount of one topic in one database.
+type Recount struct {
 	// Epoch is the database's epoch. Each start up to it is included in the state, or listed in Starts.
 	Epoch likes.Epoch `json:"epoch"`
 	// Since is the time of the last included start.
 	Since time.Time `json:"since,omitzero"`
 	// Ranges has the records whose counters are not recounted yet, and Busy the counters that changed too fast.
-	Ranges []Range     `json:"ranges,omitempty"`
-	Busy   []store.Key `json:"busy,omitempty"`
+	Ranges []RecountRange `json:"ranges,omitempty"`
+	Busy   []store.Key    `json:"busy,omitempty"`
 	// Repaired is the number of wrong counters so far.
 	Repaired int `json:"repaired,omitempty"`
 	// Incomplete means that the log could not name all counters, so only a check of the whole store finds the wrong ones.
 	Incomplete bool `json:"incomplete,omitempty"`
 
 	// Starts has the starts that are not included yet, oldest first.
-	Starts []Start `json:"-"`
-	Source Source  `json:"-"`
+	Starts []DatabaseStart `json:"-"`
+	Source RecountSource   `json:"-"`
 }
 
-// Source says where a [State] was read.
-type Source struct {
+// RecountSource says where a [Recount] was read.
+type RecountSource struct {
 	// Server identifies one run of the database's server.
 	Server int64
 	// Text is the state as it was stored, and Epoch the epoch in it.
@@ -59,7 +59,7 @@ type Source struct {
 }
 
 // Left returns about how many records remain. It is 0 only if the recount has ended.
-func (s *State) Left() int64 {
+func (s *Recount) Left() int64 {
 	left := int64(len(s.Busy) + len(s.Starts))
 	for _, r := range s.Ranges {
 		left += r.To - r.From
@@ -68,7 +68,7 @@ func (s *State) Left() int64 {
 }
 
 // Progress describes a recount that has not ended.
-func (s *State) Progress() string {
+func (s *Recount) Progress() string {
 	if len(s.Starts) > 0 {
 		return "the recount after a restart or failover waits for an aggregator"
 	}
@@ -77,7 +77,7 @@ func (s *State) Progress() string {
 
 // Update includes the new starts, and drops the records that have left the log. The log's bounds must have been read after
 // the state.
-func (s *State) Update(log []store.LogBounds, applies func(partition int) bool) {
+func (s *Recount) Update(log []store.LogBounds, applies func(partition int) bool) {
 	for _, start := range s.Starts {
 		s.Since = start.At
 		if start.Offsets == nil {
@@ -86,25 +86,25 @@ func (s *State) Update(log []store.LogBounds, applies func(partition int) bool) 
 		}
 		for partition, bounds := range log {
 			if from := start.Offsets[partition]; from < bounds.End && applies(partition) {
-				s.add(Range{partition, from, bounds.End})
+				s.add(RecountRange{partition, from, bounds.End})
 			}
 		}
 	}
 	s.Starts = nil
 	for i, r := range s.Ranges {
 		bounds := log[r.Partition]
-		s.Ranges[i] = Range{r.Partition, max(r.From, bounds.First), min(r.To, bounds.End)}
+		s.Ranges[i] = RecountRange{r.Partition, max(r.From, bounds.First), min(r.To, bounds.End)}
 		if s.Ranges[i] != r {
 			s.Incomplete = true
 		}
 	}
-	s.Ranges = slices.DeleteFunc(s.Ranges, func(r Range) bool { return r.From >= r.To })
+	s.Ranges = slices.DeleteFunc(s.Ranges, func(r RecountRange) bool { return r.From >= r.To })
 }
 
-func (s *State) add(r Range) {
+func (s *Recount) add(r RecountRange) {
 	for i, open := range s.Ranges {
 		if open.Partition == r.Partition {
-			s.Ranges[i] = Range{r.Partition, min(open.From, r.From), max(open.To, r.To)}
+			s.Ranges[i] = RecountRange{r.Partition, min(open.From, r.From), max(open.To, r.To)}
 			return
 		}
 	}
@@ -120,19 +120,19 @@ type Correction struct {
 	Generation int64
 }
 
-// Database stores recounts.
-type Database interface {
+// Recounts stores recounts.
+type Recounts interface {
 	// Recount reads a topic's state.
-	Recount(ctx context.Context, topic string) (State, error)
+	Recount(ctx context.Context, topic string) (Recount, error)
 	// SaveRecount stores a state. It returns ErrFenced if the stored one or the server has changed since it was read.
-	SaveRecount(ctx context.Context, topic string, s State) error
+	SaveRecount(ctx context.Context, topic string, s Recount) error
 	// CorrectCounts applies the corrections that still hold, and returns their keys, which must be distinct. The same
 	// transaction reports them to the cache and the change feed.
 	CorrectCounts(ctx context.Context, all []Correction) ([]store.Key, error)
 }
 
-// Edit changes a topic's state. It may call the function several times.
-func Edit(ctx context.Context, db Database, topic string, change func(*State)) error {
+// EditRecount changes a topic's state. It may call the function several times.
+func EditRecount(ctx context.Context, db Recounts, topic string, change func(*Recount)) error {
 	for {
 		state, err := db.Recount(ctx, topic)
 		if err != nil {
@@ -145,12 +145,12 @@ func Edit(ctx context.Context, db Database, topic string, change func(*State)) e
 	}
 }
 
-// Inherit marks a topic's recount as incomplete if that of a closed topic was not finished.
-func Inherit(ctx context.Context, db Database, topic, closed string) error {
+// InheritRecount marks a topic's recount as incomplete if that of a closed topic was not finished.
+func InheritRecount(ctx context.Context, db Recounts, topic, closed string) error {
 	old, err := db.Recount(ctx, closed)
 	finished := old.Left() == 0 && !old.Incomplete
 	if err != nil || finished {
 		return err
 	}
-	return Edit(ctx, db, topic, func(s *State) { s.Incomplete = true })
+	return EditRecount(ctx, db, topic, func(s *Recount) { s.Incomplete = true })
 }

@@ -87,7 +87,7 @@ func (c Config) dialer() (d *dialer, err error) {
 	d = &dialer{timeout: dialFactor * c.Timeout, open: make(map[*socket]bool), dropped: make(map[string]time.Time)}
 	if c.TLS {
 		d.skipVerify = c.TLSSkipVerify
-		if d.tls, err = tlsfiles.Renewing(c.CAFile, c.CertFile, c.KeyFile); err != nil {
+		if d.tls, err = tlsfiles.RenewingTLS(c.CAFile, c.CertFile, c.KeyFile); err != nil {
 			return nil, fmt.Errorf("redis.%w", err)
 		}
 	}

@@ -106,7 +106,7 @@ func (s *Store) NodesDown() map[string]time.Time {
 // downHook refuses the commands for a master that is down.
 type downHook struct {
 	node   string
-	health *nodes.Health
+	health *nodes.Nodes
 }
 
 func (h downHook) refuses(ctx context.Context) bool {
@@ -118,7 +118,7 @@ func (downHook) DialHook(next driver.DialHook) driver.DialHook { return next }
 func (h downHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 	return func(ctx context.Context, cmd driver.Cmder) error {
 		if h.refuses(ctx) {
-			return nodes.ErrDown
+			return nodes.ErrNodeDown
 		}
 		return next(ctx, cmd)
 	}
@@ -130,8 +130,8 @@ func (h downHook) ProcessPipelineHook(next driver.ProcessPipelineHook) driver.Pr
 			return next(ctx, cmds)
 		}
 		for _, cmd := range cmds {
-			cmd.SetErr(nodes.ErrDown)
+			cmd.SetErr(nodes.ErrNodeDown)
 		}
-		return nodes.ErrDown
+		return nodes.ErrNodeDown
 	}
 }

@@ -49,7 +49,7 @@ type Store struct {
 	masters atomic.Uint32
 	servers atomic.Pointer[history]
 	ranges  atomic.Pointer[[]driver.ClusterSlot]
-	health  nodes.Health
+	health  nodes.Nodes
 	large   largeSets
 	gate    gate
 

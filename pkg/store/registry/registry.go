@@ -14,17 +14,17 @@ const (
 	ForgetAfter = 2 * time.Hour
 )
 
-// Peer holds the latest heartbeat of an instance.
-type Peer struct {
+// MigrationPeer holds the latest heartbeat of an instance.
+type MigrationPeer struct {
 	Name  string
 	State []byte
 	// Silent is the time since the heartbeat, by the store's clock.
 	Silent time.Duration
 }
 
-// Registry keeps the record of the latest move between tiers and the list of instances that take part. The record and
+// MigrationRegistry keeps the record of the latest move between tiers and the list of instances that take part. The record and
 // each instance's state are JSON. A store may delete old heartbeats, unless their state has the field "spooled".
-type Registry interface {
+type MigrationRegistry interface {
 	// LoadMigration returns the record of the latest move between tiers, or nil if there is none.
 	LoadMigration(ctx context.Context) ([]byte, error)
 	// SaveMigration durably stores the record of a move between tiers, unless the stored record has the same or a later
@@ -34,7 +34,7 @@ type Registry interface {
 	// Heartbeat adds an instance to the list of peers, or renews its entry.
 	Heartbeat(ctx context.Context, name string, state []byte) error
 	// Peers returns the instances, sorted by name. It omits any whose last heartbeat is older than the given duration.
-	Peers(ctx context.Context, forget time.Duration) ([]Peer, error)
+	Peers(ctx context.Context, forget time.Duration) ([]MigrationPeer, error)
 	// RemovePeer removes an instance from the list of peers.
 	RemovePeer(ctx context.Context, name string) error
 }

@@ -20,7 +20,7 @@ import (
 type Store struct {
 	Tables tables.Store
 	// Instances is nil if the other instances need not be checked.
-	Instances registry.Registry
+	Instances registry.MigrationRegistry
 }
 
 // Process describes the process that asks. The zero value is a command.
@@ -50,7 +50,7 @@ func checkIdentity(ctx context.Context, s Store, p Process) error {
 	if p.Identity == "" {
 		return nil
 	}
-	found, err := identity.Of(ctx, s.Tables)
+	found, err := identity.Identity(ctx, s.Tables)
 	if err != nil || found == p.Identity {
 		return err
 	}

@@ -35,14 +35,14 @@ func bulkPairs(table, columns, values, condition string) []statement {
 	}
 }
 
-var bulkStatements = map[bulk.Table][]statement{
-	bulk.Blocks: slices.Concat(bulkPairs("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0"),
+var bulkStatements = map[bulk.CatalogTable][]statement{
+	bulk.BlocksTable: slices.Concat(bulkPairs("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0"),
 		bulkPairs("item_blocks", "item_type, item_id, blocked_id", "type, item, target", "usr = 0")),
-	bulk.Follows: bulkPairs("follows", "follower_id, followee_id", "usr, target", "true"),
+	bulk.FollowsTable: bulkPairs("follows", "follower_id, followee_id", "usr, target", "true"),
 }
 
-// WriteCatalog implements [bulk.Writer].
-func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
+// WriteCatalog implements [bulk.CatalogWriter].
+func (s *Store) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (result bulk.CatalogResult, err error) {
 	rows, err := b.Fold()
 	if err != nil {
 		return result, err
@@ -54,8 +54,8 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 		}
 		changed := map[tables.Row]bool{}
 		notWidened := 0
-		if b.Table == bulk.Items {
-			keys := tables.Map(rows, func(r bulk.Row) likes.Item { return r.Item })
+		if b.Table == bulk.ItemsTable {
+			keys := tables.Map(rows, func(r bulk.CatalogRow) likes.Item { return r.Item })
 			items, err := w.changeItems(ctx, keys, func(i int, stored visibility.Item) store.ItemChange {
 				row, narrowed := b.Narrow(rows[i], stored)
 				if narrowed {
@@ -84,8 +84,8 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 	return result, err
 }
 
-// itemChange returns the change of an item's row; see [bulk.Result] for owners who are erased or merged.
-func itemChange(r bulk.Row, erased, merged []likes.UserID) store.ItemChange {
+// itemChange returns the change of an item's row; see [bulk.CatalogResult] for owners who are erased or merged.
+func itemChange(r bulk.CatalogRow, erased, merged []likes.UserID) store.ItemChange {
 	change := r.ItemChange()
 	switch {
 	case r.Stores(merged):
@@ -97,7 +97,7 @@ func itemChange(r bulk.Row, erased, merged []likes.UserID) store.ItemChange {
 }
 
 // runBulk runs statements that begin with bulkRows, and adds the keys that they return to changed.
-func (c *conn) runBulk(ctx context.Context, statements []statement, rows []bulk.Row, erased []likes.UserID, changed map[tables.Row]bool) error {
+func (c *conn) runBulk(ctx context.Context, statements []statement, rows []bulk.CatalogRow, erased []likes.UserID, changed map[tables.Row]bool) error {
 	if len(statements) == 0 {
 		return nil
 	}

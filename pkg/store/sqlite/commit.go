@@ -69,7 +69,7 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	})
 }
 
-func (b *batch) commit(ctx context.Context, w *conn, key userhash.Key, f erasedFilter, c store.Commit, out []store.Written) error {
+func (b *batch) commit(ctx context.Context, w *conn, key userhash.UserHashKey, f erasedFilter, c store.Commit, out []store.Written) error {
 	b.edges, b.old = b.edges[:0], b.old[:0]
 	for _, write := range c.Writes {
 		b.edges = append(b.edges, write.Edge)

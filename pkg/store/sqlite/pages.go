@@ -7,17 +7,17 @@ import (
 	"likectl/pkg/store/pages"
 )
 
-var _ pages.Reader = (*Store)(nil)
+var _ pages.PageReader = (*Store)(nil)
 
-// IndexedByItem implements [pages.Reader]. The indexes that every file has are enough.
+// IndexedByItem implements [pages.PageReader]. The indexes that every file has are enough.
 func (s *Store) IndexedByItem(context.Context) bool { return true }
 
 // PagesInMemory tells tier 1 that ReadPages is the cheapest way to read even a single count.
 func (s *Store) PagesInMemory() bool { return true }
 
-// ReadPages implements [pages.Reader]. It answers from memory, and reads only the missing entries from the file. It
+// ReadPages implements [pages.PageReader]. It answers from memory, and reads only the missing entries from the file. It
 // includes every acknowledged write of this store, but can lack another program's edit for a quarter of a second.
-func (s *Store) ReadPages(ctx context.Context, queries []*pages.Query, out []pages.Result) error {
+func (s *Store) ReadPages(ctx context.Context, queries []*pages.PageQuery, out []pages.PageResult) error {
 	const op = "read counts and reactions"
 	if err := s.usable(ctx, op); err != nil {
 		return err
@@ -57,14 +57,14 @@ const (
 // itemPart is the counts of one item in a result.
 type itemPart struct {
 	item   likes.Item
-	counts *[]pages.Count
+	counts *[]pages.PageCount
 	source source
 }
 
 // userPart is the edges in one result.
 type userPart struct {
-	query     *pages.Query
-	edges     *[]pages.Edge
+	query     *pages.PageQuery
+	edges     *[]pages.PageEdge
 	reactions reactions
 	source    source
 	// fresh means that reactions was read from the file.
@@ -80,14 +80,14 @@ type pageRead struct {
 	users []userPart
 }
 
-func newPageRead(m *memory, queries []*pages.Query, out []pages.Result) pageRead {
+func newPageRead(m *memory, queries []*pages.PageQuery, out []pages.PageResult) pageRead {
 	items := 0
 	for _, q := range queries {
 		items += len(q.CountsOf)
 	}
 	p := pageRead{memory: m, items: make([]itemPart, 0, items), users: make([]userPart, 0, len(queries))}
 	for n, q := range queries {
-		out[n] = pages.Result{Counts: make([][]pages.Count, len(q.CountsOf))}
+		out[n] = pages.PageResult{Counts: make([][]pages.PageCount, len(q.CountsOf))}
 		for i, item := range q.CountsOf {
 			p.items = append(p.items, itemPart{item: item, counts: &out[n].Counts[i]})
 		}

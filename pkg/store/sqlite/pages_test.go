@@ -23,8 +23,8 @@ func TestARepeatedPageReadsNoRow(t *testing.T) {
 	likeAll(t, s, 1, posts(10))
 	q := pageOf(1, posts(20)...)
 	fileReads := func() (n int) {
-		out := make([]pages.Result, 1)
-		require.NoError(t, s.ReadPages(beforeQuery{ctx, func() { n++ }}, []*pages.Query{q}, out))
+		out := make([]pages.PageResult, 1)
+		require.NoError(t, s.ReadPages(beforeQuery{ctx, func() { n++ }}, []*pages.PageQuery{q}, out))
 		require.Equal(t, scanFile(t, s).of(q), rowsOf(q, out[0]))
 		return n
 	}
@@ -43,7 +43,7 @@ func TestARepeatedPageReadsNoRow(t *testing.T) {
 	require.Zero(t, fileReads())
 
 	require.NoError(t, s.Close())
-	require.ErrorIs(t, s.ReadPages(ctx, []*pages.Query{q}, make([]pages.Result, 1)), likes.ErrUnavailable)
+	require.ErrorIs(t, s.ReadPages(ctx, []*pages.PageQuery{q}, make([]pages.PageResult, 1)), likes.ErrUnavailable)
 }
 
 func TestPagesOfShortAndLongHistories(t *testing.T) {
@@ -129,8 +129,8 @@ func posts(n int) []likes.Item {
 	return items
 }
 
-func pageOf(user likes.UserID, items ...likes.Item) *pages.Query {
-	return &pages.Query{CountsOf: items, EdgesOf: items, User: user}
+func pageOf(user likes.UserID, items ...likes.Item) *pages.PageQuery {
+	return &pages.PageQuery{CountsOf: items, EdgesOf: items, User: user}
 }
 
 func likeAll(t *testing.T, s *Store, user likes.UserID, items []likes.Item) {
@@ -152,7 +152,7 @@ type rowValue struct {
 }
 
 // of returns the rows that a query asks for.
-func (all rowSet) of(q *pages.Query) rowSet {
+func (all rowSet) of(q *pages.PageQuery) rowSet {
 	rows := rowSet{}
 	for e, value := range all {
 		isCount := e.User == 0 && slices.Contains(q.CountsOf, e.Item)
@@ -164,7 +164,7 @@ func (all rowSet) of(q *pages.Query) rowSet {
 	return rows
 }
 
-func rowsOf(q *pages.Query, r pages.Result) rowSet {
+func rowsOf(q *pages.PageQuery, r pages.PageResult) rowSet {
 	rows := rowSet{}
 	for i, counts := range r.Counts {
 		for _, c := range counts {
@@ -177,9 +177,9 @@ func rowsOf(q *pages.Query, r pages.Result) rowSet {
 	return rows
 }
 
-func mustRead(t *testing.T, s *Store, q *pages.Query) rowSet {
-	out := make([]pages.Result, 1)
-	require.NoError(t, s.ReadPages(t.Context(), []*pages.Query{q}, out))
+func mustRead(t *testing.T, s *Store, q *pages.PageQuery) rowSet {
+	out := make([]pages.PageResult, 1)
+	require.NoError(t, s.ReadPages(t.Context(), []*pages.PageQuery{q}, out))
 	return rowsOf(q, out[0])
 }
 

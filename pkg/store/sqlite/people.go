@@ -69,7 +69,7 @@ func (s *Store) loadErasedFilter(ctx context.Context, w *conn) error {
 }
 
 // findErased sets b.erased for each write whose user has been erased.
-func (b *batch) findErased(ctx context.Context, w *conn, key userhash.Key, f erasedFilter) error {
+func (b *batch) findErased(ctx context.Context, w *conn, key userhash.UserHashKey, f erasedFilter) error {
 	b.erased = slices.Grow(b.erased[:0], len(b.edges))[:len(b.edges)]
 	clear(b.erased)
 	if len(f) == 0 {

@@ -51,7 +51,7 @@ type Store struct {
 	// outdated is the time of the last call of OutdateEdges, in Unix microseconds.
 	outdated atomic.Int64
 	// hashKey is the key with which the ids of erased users are hashed.
-	hashKey userhash.Key
+	hashKey userhash.UserHashKey
 	// erasedFilter is the filter of erased users. Only the holder of the write connection may use it.
 	erasedFilter erasedFilter
 	// batch holds reusable buffers. Only the holder of the write connection may use it.

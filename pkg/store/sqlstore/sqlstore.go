@@ -23,7 +23,7 @@ import (
 type Joined interface {
 	clusters.DB
 	store.Transfer
-	bulk.Writer
+	bulk.CatalogWriter
 	ids.Store
 	visibility.RowSource
 	visibility.Relations
@@ -58,7 +58,7 @@ type Database interface {
 // Shared is a database that several processes use. Only Postgres implements it.
 type Shared interface {
 	Database
-	registry.Registry
+	registry.MigrationRegistry
 	slots.Database
 	store.SlotMover
 	store.TopicTurns

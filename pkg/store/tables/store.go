@@ -49,11 +49,11 @@ type Store interface {
 	WriteIf(ctx context.Context, note, text string, batches ...Batch) (written bool, err error)
 
 	// HashKey returns the key with which the ids of erased users are hashed.
-	HashKey(ctx context.Context) (userhash.Key, error)
+	HashKey(ctx context.Context) (userhash.UserHashKey, error)
 	// Adopt prepares an offline store to receive another store's rows. It sets the key with which the ids of erased users
 	// are hashed. It also gives the store a higher epoch than any store created earlier. A cache may still hold counts
 	// from such a store, and the higher epoch makes readers ignore them.
-	Adopt(ctx context.Context, key userhash.Key) error
+	Adopt(ctx context.Context, key userhash.UserHashKey) error
 
 	// Note returns the text that SetNote stored under name, or "" if there is none.
 	Note(ctx context.Context, name string) (string, error)

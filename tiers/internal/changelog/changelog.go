@@ -10,23 +10,23 @@ import (
 	"likectl/pkg/store"
 )
 
-// Log is the client. A nil Log announces nothing.
-type Log struct {
+// ChangeLog is the client. A nil ChangeLog announces nothing.
+type ChangeLog struct {
 	near.ChangeLog
-	guard ladder.Guard
+	guard ladder.Breaker
 }
 
-// Of returns the log of a shared cache, or nil if it has none.
-func Of(shared store.Cells, guard ladder.Guard) *Log {
+// ChangeLogOf returns the log of a shared cache, or nil if it has none.
+func ChangeLogOf(shared store.Cells, guard ladder.Breaker) *ChangeLog {
 	cache, ok := shared.(near.ChangeLog)
 	if !ok {
 		return nil
 	}
-	return &Log{ChangeLog: cache, guard: ladder.OrTrusted(guard)}
+	return &ChangeLog{ChangeLog: cache, guard: ladder.OrTrusted(guard)}
 }
 
 // Announce implements [near.ChangeLog]. The log is on one node, so its failures do not count for the circuit breaker.
-func (l *Log) Announce(ctx context.Context, keys []store.Key) error {
+func (l *ChangeLog) Announce(ctx context.Context, keys []store.Key) error {
 	switch {
 	case l == nil || len(keys) == 0:
 		return nil
@@ -37,7 +37,7 @@ func (l *Log) Announce(ctx context.Context, keys []store.Key) error {
 }
 
 // AnnounceCompared makes all instances read counts again. A comparison sees only the shared cache, and not their memory.
-func (l *Log) AnnounceCompared(ctx context.Context, keys []store.Key, dryRun bool) error {
+func (l *ChangeLog) AnnounceCompared(ctx context.Context, keys []store.Key, dryRun bool) error {
 	if dryRun {
 		return nil
 	}

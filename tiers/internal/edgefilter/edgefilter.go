@@ -32,7 +32,7 @@ type Config struct {
 	Cache  store.BlockCache
 	// Guard is the cache's circuit breaker. Filters are not used while the breaker is open. Failed filter requests are not
 	// reported to the breaker, because one failed node must not open it for the whole Redis cluster.
-	Guard ladder.Guard
+	Guard ladder.Breaker
 }
 
 // Filter holds the Bloom filters of one database. It is safe for concurrent use. A nil Filter never rules out an edge.

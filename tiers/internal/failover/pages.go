@@ -14,7 +14,7 @@ import (
 // Pages answers one request's reads from the replica, if a tier without caches cannot read its primary in time.
 type Pages struct {
 	Primary likes.PageReader
-	Breaker ladder.Guard
+	Breaker ladder.Breaker
 	Replica *Replica
 	// Patience is the time after which the replica is asked too.
 	Patience time.Duration

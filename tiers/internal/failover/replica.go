@@ -18,7 +18,7 @@ import (
 type Replica struct {
 	Follower
 	Server  *postgres.Replica
-	Breaker ladder.Guard
+	Breaker ladder.Breaker
 
 	behind atomic.Int64
 }

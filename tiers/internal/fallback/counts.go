@@ -68,7 +68,7 @@ func NewCounts(sources CountSources) *Counts {
 		read := func(ctx context.Context, keys []store.Key, out []near.Count) error {
 			return sources.Stored(ctx, database, keys, out)
 		}
-		c.direct = append(c.direct, cells.Shared(read))
+		c.direct = append(c.direct, cells.SharedReader(read))
 		c.queues = append(c.queues, NewQueue(Lookups(sources.Timeout), read))
 	}
 	return c

@@ -216,12 +216,12 @@ func (a *Aggregator) Behind() []Behind {
 type applier struct {
 	n          int // the database's number
 	db         Database
-	guard      ladder.Guard
+	guard      ladder.Breaker
 	topic      string
 	maps       store.SlotMaps // source of the slot map; nil if slots never move
 	always     owned          // this database's slots, used only if maps is nil
 	backs      Backends
-	cacheGuard ladder.Guard
+	cacheGuard ladder.Breaker
 	dead       store.Log
 	cfg        AggregatorConfig
 	hooks      AggregatorHooks
@@ -230,7 +230,7 @@ type applier struct {
 	layout     shard.Layout
 
 	sets      *usersets.Cache
-	changes   *changelog.Log
+	changes   *changelog.ChangeLog
 	setSource store.SetSource
 
 	lanes   []*lane
@@ -281,7 +281,7 @@ func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConf
 		n: n, db: c.Database, guard: ladder.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
 		cacheGuard: ladder.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, usersets.Source{}), setSource: c.Sets,
 		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
-		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: changelog.Of(b.Cells, b.CacheGuard),
+		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: changelog.ChangeLogOf(b.Cells, b.CacheGuard),
 	}
 	p.lookupSize.Store(lookBack)
 	for range cfg.Lanes {

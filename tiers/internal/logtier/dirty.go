@@ -102,7 +102,7 @@ func (s *sweeper) pass(ctx context.Context) (total int, err error) {
 // empty evicts the cache entries that the dirty rows list. It returns the ids of the rows whose entries were all evicted,
 // and an error if any eviction failed.
 func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
-	counters, edges := cells.Named(rows)
+	counters, edges := cells.DirtyKeys(rows)
 	failed := map[store.CellKey]bool{}
 	for _, of := range []struct {
 		keys []store.CellKey

@@ -163,7 +163,7 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 			}
 			for p, end := range ends {
 				if s.layout.Holds(home, c, p) {
-					l.Records += backlog.Records(end, next[p])
+					l.Records += backlog.Unapplied(end, next[p])
 					l.Blind = l.Blind || !s.cacheTrusted(c, s.layout.GroupOf(p))
 				}
 			}

@@ -28,7 +28,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	s.feeds.Add(1)
 	defer s.feeds.Add(-1)
 
-	page := ownedges.Page{Counters: counters, User: user, Items: items, Out: out}
+	page := ownedges.OwnPage{Counters: counters, User: user, Items: items, Out: out}
 	state := s.cacheState()
 	var set trustedSet
 	if page.NeedsSet(s.timing.setItems) {
@@ -62,7 +62,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 }
 
 // answerMissing fetches the edges that memory could not answer. An edge that is proven absent keeps the set's answer.
-func (s *Service) answerMissing(ctx context.Context, page *ownedges.Page, state cacheState, set *trustedSet, seen []likes.Version, from *Reads) {
+func (s *Service) answerMissing(ctx context.Context, page *ownedges.OwnPage, state cacheState, set *trustedSet, seen []likes.Version, from *Reads) {
 	fetched := make([]near.Answer[edge], len(page.Missing))
 	s.fetchMissing(ctx, state, set, seen, page.Missing, fetched)
 

@@ -22,7 +22,7 @@ func (f *edgeFetch) lastEdge(i int, recent edge, set usersets.Set) near.Answer[e
 	last := ownedges.LastKnown{Confirmed: f.inRecents(i), At: remembered, Unwatched: f.isUnwatched(i, set, remembered)}
 	overtaken := recent.N == 0 && f.mayBeOvertaken(e, recent)
 	if recent.Version == 0 || last.Outdated(set, e.Item) || overtaken {
-		return near.Answer[edge]{Err: ownedges.Unknown(e.Item, f.out[i].Err)}
+		return near.Answer[edge]{Err: ownedges.UnknownReaction(e.Item, f.out[i].Err)}
 	}
 
 	recent.stale = true

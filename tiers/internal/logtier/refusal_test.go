@@ -13,15 +13,15 @@ import (
 // A refusal that passed for a failed write would suspend the probes that close the breaker, again with every retry.
 func TestAWindowWithRepeatsReportsTheBreakersRefusal(t *testing.T) {
 	down := func(context.Context) error { return likes.ErrUnavailable }
-	breaker, err := ladder.NewBackend(ladder.BackendConfig{
+	database, err := ladder.NewBackend(ladder.BackendConfig{
 		Name: "postgres", Role: ladder.Primary, Means: "likes wait", Policy: ladder.CounterDBPolicy(), Probe: down,
 	})
 	require.NoError(t, err)
-	for breaker.Up() {
-		require.Error(t, breaker.Do(t.Context(), down))
+	for database.Up() {
+		require.Error(t, database.Do(t.Context(), down))
 	}
 	l := &lane{applier: &applier{}}
-	l.guard = breaker
+	l.guard = database
 	l.ops = []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}}}
 	l.unread = []int{0}
 	require.True(t, ladder.Refused(l.correctUnread(t.Context(), nil)))

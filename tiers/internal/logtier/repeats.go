@@ -13,7 +13,7 @@ import (
 	"likectl/tiers/internal/repeats"
 )
 
-// mayRepeat reports whether a new like or unlike lacks the stored state of its edge; see [event.Event.MayRepeat].
+// mayRepeat reports whether a new like or unlike lacks the stored state of its edge; see [event.Record.MayRepeat].
 func (o *operation) mayRepeat() bool {
 	if !o.needsTimestamp() {
 		return false
@@ -36,7 +36,7 @@ func (l *lane) correctUnread(ctx context.Context, writes []store.Write) error {
 	defer cancel()
 	stored := map[likes.Edge]likes.Register{}
 	unread := tables.Map(l.unread, func(i int) likes.Edge { return l.ops[i].Edge })
-	times, err := repeats.Times(l.ops, unread, func(edges []likes.Edge, out []store.EdgeAt) error {
+	times, err := repeats.RepeatTimes(l.ops, unread, func(edges []likes.Edge, out []store.EdgeAt) error {
 		err := l.guard.Do(ctx, func(ctx context.Context) error {
 			return l.db.EdgesAt(ctx, l.topic, edges, tables.Map(edges, l.layout.Partition), out)
 		})

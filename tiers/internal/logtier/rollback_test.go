@@ -30,7 +30,7 @@ const recountRest = 10 * time.Second
 // restarts is what a database knows of its restarts.
 type restarts struct {
 	server  int64
-	starts  []recount.Start
+	starts  []recount.DatabaseStart
 	recount string
 }
 
@@ -59,7 +59,7 @@ func (r *run) rollBack(db *database) {
 	db.epoch = lost.epoch + 1
 	db.server = lost.server + 1
 	db.pauses = lost.pauses
-	start := recount.Start{At: time.Now(), Offsets: map[int]int64{}}
+	start := recount.DatabaseStart{At: time.Now(), Offsets: map[int]int64{}}
 	for p := range partitions {
 		start.Offsets[p] = db.shares[p].Next
 	}
@@ -73,23 +73,23 @@ func (r *run) rollBack(db *database) {
 	r.Say("database %d is back at %v", db.n, start.Offsets)
 }
 
-func (l countLedger) Recount(ctx context.Context, _ string) (state recount.State, err error) {
+func (l countLedger) Recount(ctx context.Context, _ string) (state recount.Recount, err error) {
 	err = l.step(ctx, l.database, "read", func() error {
 		_ = json.Unmarshal([]byte(l.recount), &state) // it is empty at first
 		state.Starts = slices.Clone(l.starts)
-		state.Source = recount.Source{Server: l.server, Text: l.recount}
+		state.Source = recount.RecountSource{Server: l.server, Text: l.recount}
 		return nil
 	})
 	return state, err
 }
 
-func (l countLedger) SaveRecount(ctx context.Context, _ string, state recount.State) error {
+func (l countLedger) SaveRecount(ctx context.Context, _ string, state recount.Recount) error {
 	text, err := json.Marshal(state)
 	if err != nil {
 		return err
 	}
 	return l.step(ctx, l.database, "write", func() error {
-		if state.Source != (recount.Source{Server: l.server, Text: l.recount}) {
+		if state.Source != (recount.RecountSource{Server: l.server, Text: l.recount}) {
 			return likes.ErrFenced
 		}
 		l.recount = string(text)

@@ -87,7 +87,7 @@ type Service struct {
 	recentWrites *batch.Batcher[recentOp, struct{}]
 
 	counts       *near.Counts
-	changes      *changelog.Log
+	changes      *changelog.ChangeLog
 	watches      bool // whether counts are kept until they change
 	edges        *near.Cache[likes.Edge, edge]
 	countFlights *near.Flights[store.Key, count]
@@ -176,7 +176,7 @@ func (s *Service) prepareBackends() {
 func (s *Service) openCaches(cfg Config, fresh time.Duration) error {
 	s.cache = cells.New(s.Cells, s.CacheGuard, nil)
 	s.sets = usersets.New(s.SetCache, s.CacheGuard, usersets.Source{Whole: s.readUserSets, Items: s.itemsExcept(nil), Some: s.readWritten})
-	s.changes = changelog.Of(s.Cells, s.CacheGuard)
+	s.changes = changelog.ChangeLogOf(s.Cells, s.CacheGuard)
 	s.watches = s.changes != nil && s.sets != nil && fresh == s.timing.nearFresh
 
 	recent, edges, err := near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, near.OlderCount, olderEdge)

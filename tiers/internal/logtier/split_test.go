@@ -102,7 +102,7 @@ func (k *node) cluster(db *database) logtier.Cluster {
 		return logtier.Cluster{Database: ledger{k, db}, Sets: k.setSource(db), Guard: guard}
 	}
 	counts := countLedger{ledger: ledger{k, db}}
-	l := splitledger.New(counts, splitledger.Config{
+	l := splitledger.NewLedger(counts, splitledger.LedgerConfig{
 		Recounts: counts,
 		Topic:    "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second},
 		Filter: edgefilter.New(db.n, edgefilter.Config{Layout: k.layout(), Log: queue{k}, Cache: blockCache{k}}),
@@ -110,7 +110,7 @@ func (k *node) cluster(db *database) logtier.Cluster {
 	k.split.mu.Lock()
 	defer k.split.mu.Unlock()
 	k.split.ledgers = append(k.split.ledgers, l)
-	return logtier.Cluster{Database: l, EdgeStore: l, Sets: l, Guard: splitledger.DatabaseGuard{Guard: guard}}
+	return logtier.Cluster{Database: l, EdgeStore: l, Sets: l, Guard: splitledger.DatabaseGuard{Breaker: guard}}
 }
 
 // registers is Cassandra: each register is written by itself, and may land late.

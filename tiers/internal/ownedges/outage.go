@@ -32,7 +32,7 @@ func (k LastKnown) Outdated(set usersets.Set, item likes.Item) bool {
 	}
 }
 
-// Unknown returns the error for a reaction that has no reliable state during an outage. It is never "not liked".
-func Unknown(item likes.Item, cause error) error {
+// UnknownReaction returns the error for a reaction that has no reliable state during an outage. It is never "not liked".
+func UnknownReaction(item likes.Item, cause error) error {
 	return likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is down: %w", item, cause)
 }

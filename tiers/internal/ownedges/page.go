@@ -10,16 +10,16 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// Page is one call of [likes.PageReader.PageHas]. Each edge is answered from the user's set, from the process's memory, or
+// OwnPage is one call of [likes.PageReader.PageHas]. Each edge is answered from the user's set, from the process's memory, or
 // by a fetch.
-type Page struct {
+type OwnPage struct {
 	Counters []likes.Counter
 	User     likes.UserID
 	Items    []likes.Item
 	// Out has the answers for all items of the first counter, then those of the second, and so on.
 	Out []likes.Membership
 
-	// Missing lists the edges that must be fetched. [Page.AnswerMissing] takes their indexes in this list.
+	// Missing lists the edges that must be fetched. [OwnPage.AnswerMissing] takes their indexes in this list.
 	Missing []likes.Edge
 	// missingAt has the index in Out of each missing edge.
 	missingAt []int
@@ -32,20 +32,20 @@ type Page struct {
 }
 
 // NeedsSet reports whether a page is large enough to be read through its user's set.
-func (p *Page) NeedsSet(minItems int) bool { return len(p.Counters) > 1 || len(p.Items) >= minItems }
+func (p *OwnPage) NeedsSet(minItems int) bool { return len(p.Counters) > 1 || len(p.Items) >= minItems }
 
 // AnswerFromSet fills the page from the user's set. The caller must know that only this process's memory can be newer than
 // the set. inMemory has the items that memory has cached lately. The answers for all other items are final, and AnswerFromSet
 // returns those items.
-func (p *Page) AnswerFromSet(set usersets.Set, inMemory near.RecentItems) (settled near.RecentItems) {
+func (p *OwnPage) AnswerFromSet(set usersets.Set, inMemory near.RecentItems) (settled near.RecentItems) {
 	set.Page(p.Counters, p.Items, p.Out)
 	p.set = set
 	p.settled = ^inMemory
 	return p.settled
 }
 
-// Open yields each edge that [Page.AnswerFromSet] has not settled, with its index in Out.
-func (p *Page) Open() iter.Seq2[int, likes.Edge] {
+// Open yields each edge that [OwnPage.AnswerFromSet] has not settled, with its index in Out.
+func (p *OwnPage) Open() iter.Seq2[int, likes.Edge] {
 	return func(yield func(int, likes.Edge) bool) {
 		for i := range len(p.Counters) * len(p.Items) {
 			item := p.Items[i%len(p.Items)]
@@ -61,23 +61,23 @@ func (p *Page) Open() iter.Seq2[int, likes.Edge] {
 }
 
 // AnswerFromMemory stores the answer for an open edge that needs no fetch.
-func (p *Page) AnswerFromMemory(i int, m likes.Membership) {
+func (p *OwnPage) AnswerFromMemory(i int, m likes.Membership) {
 	p.Out[i] = m
 	p.local++
 }
 
 // Miss adds an open edge to Missing.
-func (p *Page) Miss(i int, e likes.Edge) {
+func (p *OwnPage) Miss(i int, e likes.Edge) {
 	p.Missing = append(p.Missing, e)
 	p.missingAt = append(p.missingAt, i)
 }
 
 // AnswerMissing stores the answer for Missing[n].
-func (p *Page) AnswerMissing(n int, m likes.Membership) { p.Out[p.missingAt[n]] = m }
+func (p *OwnPage) AnswerMissing(n int, m likes.Membership) { p.Out[p.missingAt[n]] = m }
 
 // Local returns the number of edges that needed no fetch, under the source that the page has used for them: the database if
 // the set had to be loaded, Redis if the set was cached, and otherwise the process's memory.
-func (p *Page) Local(set usersets.Set, loaded bool) (memory, redis, database int) {
+func (p *OwnPage) Local(set usersets.Set, loaded bool) (memory, redis, database int) {
 	switch {
 	case loaded:
 		return 0, 0, p.local

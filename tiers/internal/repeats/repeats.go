@@ -10,9 +10,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// Times returns the stored time of each suspect edge that is liked already and stays liked throughout ops, which have
+// RepeatTimes returns the stored time of each suspect edge that is liked already and stays liked throughout ops, which have
 // not been applied yet. It reorders suspects.
-func Times(ops []likes.Mutation, suspects []likes.Edge, read func([]likes.Edge, []store.EdgeAt) error) (map[likes.Edge]time.Time, error) {
+func RepeatTimes(ops []likes.Mutation, suspects []likes.Edge, read func([]likes.Edge, []store.EdgeAt) error) (map[likes.Edge]time.Time, error) {
 	liked, unliked, times := map[likes.Edge]likes.Clock{}, map[likes.Edge]likes.Clock{}, map[likes.Edge]time.Time{}
 	for _, m := range ops {
 		if m.Op == likes.Set {

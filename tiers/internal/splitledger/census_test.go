@@ -147,7 +147,7 @@ func newViral(run uint64) *viral {
 }
 
 func (v *viral) reconcile(t *testing.T, dryRun bool) reconcile.Summary {
-	s := Join(nil, []*Ledger{New(v, Config{Layout: twoStripes, Registers: v})}, shard.Map{}, v.log)
+	s := Join(nil, []*Ledger{NewLedger(v, LedgerConfig{Layout: twoStripes, Registers: v})}, shard.Map{}, v.log)
 	walk, err := reconcile.New(s, reconcile.Config{Keys: []store.Key{viralKey}, DryRun: dryRun, PerSecond: 1}, func(reconcile.Found) error { return nil })
 	require.NoError(t, err)
 	sum, err := walk.Run(t.Context())

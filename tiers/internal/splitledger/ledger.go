@@ -46,8 +46,8 @@ type Observer interface {
 	Committed(writes []store.Write)
 }
 
-// Config configures a ledger. Only the first three fields are required.
-type Config struct {
+// LedgerConfig configures a ledger. Only the first three fields are required.
+type LedgerConfig struct {
 	Topic     string
 	Layout    shard.Layout
 	Registers store.Registers
@@ -56,9 +56,9 @@ type Config struct {
 	// These three are the database if it is Postgres.
 	Server   Server
 	Turns    store.TopicTurns
-	Recounts recount.Database
+	Recounts recount.Recounts
 	// Guard is the circuit breaker of the edge store, Registers.
-	Guard    ladder.Guard
+	Guard    ladder.Breaker
 	Filter   *edgefilter.Filter
 	Observer Observer
 	// Alone reports whether this tier is the only one that accepts writes. During a migration, another tier may accept them too.
@@ -80,7 +80,7 @@ const (
 // Ledger combines a SQL database and the edge store into one [store.Ledger].
 type Ledger struct {
 	Database
-	cfg Config
+	cfg LedgerConfig
 
 	mu   sync.Mutex
 	held []progress // the state of each partition's redo record, indexed by partition
@@ -98,8 +98,8 @@ type Ledger struct {
 	close     context.CancelFunc
 }
 
-// New returns a Ledger. Close the Ledger only after closing the aggregator that uses it.
-func New(db Database, cfg Config) *Ledger {
+// NewLedger returns a Ledger. Close the Ledger only after closing the aggregator that uses it.
+func NewLedger(db Database, cfg LedgerConfig) *Ledger {
 	cfg.Guard = ladder.OrTrusted(cfg.Guard)
 	if cfg.Looked == nil {
 		cfg.Looked = func(string, int, int) {}
@@ -126,12 +126,12 @@ func OfRegisters(err error) bool { return errors.As(err, new(registersError)) }
 
 // DatabaseGuard wraps the circuit breaker of a ledger's database, and hides failures of the edge store from it. Counts
 // therefore stay readable while only the edge store is down.
-type DatabaseGuard struct{ ladder.Guard }
+type DatabaseGuard struct{ ladder.Breaker }
 
-// Do implements [ladder.Guard].
+// Do implements [ladder.Breaker].
 func (g DatabaseGuard) Do(ctx context.Context, step func(context.Context) error) error {
 	var other error
-	err := g.Guard.Do(ctx, func(ctx context.Context) error {
+	err := g.Breaker.Do(ctx, func(ctx context.Context) error {
 		err := step(ctx)
 		if OfRegisters(err) {
 			other, err = err, nil

@@ -47,7 +47,7 @@ func TestListsSkipUnlikesInFewStatements(t *testing.T) {
 	} {
 		for unliked, statements := range map[int]int{0: 1, 1: 2, 100_000: 30} {
 			r := &unlikesFirst{unliked: unliked}
-			page, err := list(New(nil, Config{Registers: r}))
+			page, err := list(NewLedger(nil, LedgerConfig{Registers: r}))
 			require.NoError(t, err)
 			require.Len(t, page, 20, name)
 			require.EqualValues(t, unliked+1, page[0].Edge.User, name)

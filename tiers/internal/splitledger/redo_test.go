@@ -84,7 +84,7 @@ func (p *leasedPartition) statementsWhileIdle(t *testing.T, l *Ledger) int {
 
 func TestOnlyAWindowWithEdgesIsTidied(t *testing.T) {
 	db := new(leasedPartition)
-	l := New(db, Config{Topic: "likes", Layout: onePartition, Registers: db})
+	l := NewLedger(db, LedgerConfig{Topic: "likes", Layout: onePartition, Registers: db})
 
 	db.commit(t, l, store.Write{Edge: viralEdge(1), Liked: true, Clock: 1})
 	require.NotEmpty(t, db.redo)
@@ -104,7 +104,7 @@ func takenOver() (*leasedPartition, store.SlotEdge) {
 
 func TestAnEarlierHoldersRecordIsCopiedBeforeItIsCleared(t *testing.T) {
 	db, like := takenOver()
-	l := New(db, Config{Topic: "likes", Layout: onePartition, Registers: db})
+	l := NewLedger(db, LedgerConfig{Topic: "likes", Layout: onePartition, Registers: db})
 	require.Equal(t, 2, db.statementsWhileIdle(t, l))
 	require.Equal(t, []store.SlotEdge{like}, db.edges)
 	require.Empty(t, db.redo)
@@ -113,7 +113,7 @@ func TestAnEarlierHoldersRecordIsCopiedBeforeItIsCleared(t *testing.T) {
 
 func TestAWindowWithoutEdgesReadsOnlyAnEarlierHoldersRecord(t *testing.T) {
 	db, like := takenOver()
-	l := New(db, Config{Topic: "likes", Layout: onePartition, Registers: db})
+	l := NewLedger(db, LedgerConfig{Topic: "likes", Layout: onePartition, Registers: db})
 	for range 3 {
 		db.commit(t, l)
 	}
@@ -126,7 +126,7 @@ func TestTheFilterFollowsAWindowWithoutEdges(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		db := new(leasedPartition)
 		filter := edgefilter.New(0, edgefilter.Config{Layout: onePartition, Log: storetest.NewMemoryLog(1), Cache: new(edgefilter.Memory)})
-		l := New(db, Config{Topic: "likes", Layout: onePartition, Registers: db, Filter: filter})
+		l := NewLedger(db, LedgerConfig{Topic: "likes", Layout: onePartition, Registers: db, Filter: filter})
 		builder := edgefilter.Builder{
 			Databases: []edgefilter.Database{l}, Slots: func() *shard.Map { return new(shard.Map) }, Registers: db, MinKeys: 1000, MaxBytes: 1 << 20,
 			Estimate: func(context.Context) (int64, error) { return 0, nil }, Log: slog.New(slog.DiscardHandler),

@@ -151,7 +151,7 @@ func (s *Store) CheckedAll(ctx context.Context, began time.Time) error {
 		if db == nil {
 			continue
 		}
-		err := recount.Edit(ctx, db, l.cfg.Topic, func(state *recount.State) {
+		err := recount.EditRecount(ctx, db, l.cfg.Topic, func(state *recount.Recount) {
 			if began.After(state.Since) {
 				state.Incomplete = false
 			}

@@ -23,7 +23,7 @@ type Store struct {
 	ledgers []*Ledger
 	slots   *slots.Follower
 	log     store.Log
-	cfg     Config
+	cfg     LedgerConfig
 
 	mu       sync.Mutex
 	erasures map[likes.UserID]*erasure
@@ -108,7 +108,7 @@ func (s *Store) leftIn(ctx context.Context, database int, ends []store.LogBounds
 	}
 	for p, b := range ends {
 		if s.cfg.Layout.Holds(home, database, p) {
-			n += backlog.Records(b, snap.Next[p])
+			n += backlog.Unapplied(b, snap.Next[p])
 		}
 	}
 	return n, nil
@@ -117,7 +117,7 @@ func (s *Store) leftIn(ctx context.Context, database int, ends []store.LogBounds
 // await waits, up to a timeout, for the log to be applied to the given offsets. It returns the number of records left.
 func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Duration) (n int64, err error) {
 	began := time.Now()
-	err = backlog.Await(ctx, math.MaxInt64, func() (_ int64, err error) {
+	err = backlog.AwaitBacklog(ctx, math.MaxInt64, func() (_ int64, err error) {
 		n, err = s.left(ctx, ends)
 		if n > 0 && s.cfg.Waiting != nil {
 			err = s.cfg.Waiting(ctx)

@@ -122,9 +122,9 @@ func (w *twoTopics) run(ctx context.Context) bool {
 	var aggregators sync.WaitGroup
 	for topic := range w.shares {
 		aggregators.Go(func() {
-			cfg := Config{Topic: topic, Layout: onePartition, Registers: w}
+			cfg := LedgerConfig{Topic: topic, Layout: onePartition, Registers: w}
 			cfg.Turns = w
-			l, log := New(w, cfg), []store.Write(nil)
+			l, log := NewLedger(w, cfg), []store.Write(nil)
 			for {
 				w.mu.Lock()
 				s := *w.shares[topic]
@@ -142,7 +142,7 @@ func (w *twoTopics) run(ctx context.Context) bool {
 				var at [1]store.EdgeAt
 				switch w.draw(8) {
 				case 0: // a crash
-					l = New(w, cfg)
+					l = NewLedger(w, cfg)
 				case 1, 2:
 					err := l.EdgesAt(ctx, topic, []likes.Edge{edge}, []int{0}, at[:])
 					w.mu.Lock()

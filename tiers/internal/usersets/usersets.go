@@ -58,7 +58,7 @@ func (g Generation) With(n int64) Generation {
 // Cache reads, fills and evicts user sets in the shared cache. It is safe for concurrent use. A nil Cache has no sets.
 type Cache struct {
 	shared Editor
-	guard  ladder.Guard
+	guard  ladder.Breaker
 	source Source
 	loads  *coalesce.Reader[wanted, Set]
 	turns  *fallback.Queue[wanted, Set]
@@ -70,7 +70,7 @@ type Cache struct {
 }
 
 // New returns a Cache, or nil if shared is nil. The source may be zero if the caller reads no sets.
-func New(shared store.SetCache, guard ladder.Guard, source Source) *Cache {
+func New(shared store.SetCache, guard ladder.Breaker, source Source) *Cache {
 	if shared == nil {
 		return nil
 	}

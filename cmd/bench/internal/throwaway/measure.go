@@ -67,7 +67,7 @@ func traffic(budget time.Duration) (bench.Config, error) {
 }
 
 // connect points c at the service.
-func (s *service) connect(c *bench.Config) (disconnect func(), err error) {
+func (s *throwaway) connect(c *bench.Config) (disconnect func(), err error) {
 	c.URL, err = url.Parse(s.URL)
 	if err != nil {
 		return nil, err

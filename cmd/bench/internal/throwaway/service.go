@@ -19,9 +19,9 @@ import (
 // group for a moment, so a Ctrl-C can end it before this process has noticed the signal.
 var ErrInterrupted = errors.New("its service was interrupted")
 
-// service is a running `likectl test-server`. It stops and deletes its data when its standard input closes, which also
+// throwaway is a running `likectl test-server`. It stops and deletes its data when its standard input closes, which also
 // happens if this process is killed.
-type service struct {
+type throwaway struct {
 	URL      string `json:"url"`
 	AdminURL string `json:"admin_url"`
 	Secret   []byte `json:"secret"`
@@ -32,12 +32,12 @@ type service struct {
 }
 
 // start returns when the service is ready.
-func start(ctx context.Context, tier int) (*service, error) {
+func start(ctx context.Context, tier int) (*throwaway, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	s := &service{}
+	s := &throwaway{}
 	ctx, s.cancel = context.WithCancel(ctx)
 	// An empty file gives the defaults of `likectl serve`, without the features that test-server adds for tests.
 	s.cmd = exec.CommandContext(ctx, program, "test-server", "--config", os.DevNull, "--tier", strconv.Itoa(tier))
@@ -53,7 +53,7 @@ func start(ctx context.Context, tier int) (*service, error) {
 	return s, nil
 }
 
-func (s *service) launch() error {
+func (s *throwaway) launch() error {
 	in, err := s.cmd.StdinPipe()
 	if err != nil {
 		return err
@@ -73,15 +73,15 @@ func (s *service) launch() error {
 }
 
 // failedStart waits until the process has ended, and returns why it did not start.
-func (s *service) failedStart() error {
+func (s *throwaway) failedStart() error {
 	err := s.stop()
-	if interrupted(s.cmd.ProcessState) {
+	if wasInterrupted(s.cmd.ProcessState) {
 		return ErrInterrupted
 	}
 	return errors.Join(errors.New("its service did not start"), err)
 }
 
-func interrupted(process *os.ProcessState) bool {
+func wasInterrupted(process *os.ProcessState) bool {
 	if process == nil {
 		return false
 	}
@@ -97,7 +97,7 @@ func environment() []string {
 }
 
 // stop waits until the process has ended. If that failed, the error has the end of its log.
-func (s *service) stop() error {
+func (s *throwaway) stop() error {
 	s.cancel()
 	err := s.cmd.Wait()
 	if err == nil || errors.Is(err, context.Canceled) {

@@ -18,7 +18,7 @@ func TestAnInterruptedStartIsToldFromAFailedOne(t *testing.T) {
 		ctx, cancel := context.WithCancel(handled)
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "sh", "-c", script)
-		s := service{cmd: cmd, cancel: cancel}
+		s := throwaway{cmd: cmd, cancel: cancel}
 		return s.launch()
 	}
 	require.ErrorIs(t, launch("kill -INT $$"), ErrInterrupted)

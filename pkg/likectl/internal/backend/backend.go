@@ -27,7 +27,7 @@ type Store interface {
 	store.Owner
 	store.ItemTypes
 	store.People
-	bulk.Writer
+	bulk.CatalogWriter
 	store.Eraser
 	changes.Database
 	ids.Store
@@ -50,7 +50,7 @@ type Backend struct {
 	ByTime listing.ByTime
 	// Folder is the data folder of SQLite. Registry lists the instances on Postgres. Exactly one of the two is set.
 	Folder   string
-	Registry registry.Registry
+	Registry registry.MigrationRegistry
 	// Schema holds the tables on Postgres.
 	Schema string
 }

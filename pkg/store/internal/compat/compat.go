@@ -18,8 +18,8 @@ import (
 
 var declaration = regexp.MustCompile(`(?m)^-- oldest compatible schema: (\d{1,9})\s*$`)
 
-// Declared returns the version that the text of a migration names, or 0.
-func Declared(text string) int64 {
+// DeclaredOldest returns the version that the text of a migration names, or 0.
+func DeclaredOldest(text string) int64 {
 	match := declaration.FindStringSubmatch(text)
 	if match == nil {
 		return 0
@@ -28,29 +28,29 @@ func Declared(text string) int64 {
 	return oldest
 }
 
-// RecordSQL stores a migration's declaration.
-func RecordSQL(m store.Migration) string {
+// RecordOldestSQL stores a migration's declaration.
+func RecordOldestSQL(m store.Migration) string {
 	return fmt.Sprintf("insert into likectl_notes values ('schema %d', '%d') on conflict (name) do update set text = excluded.text",
 		m.Version, m.OldestCompatible)
 }
 
-// LaterSQL selects the applied migrations after a version, for [Scan]. The column oldest has their declarations.
-func LaterSQL(known int64) string {
+// LaterMigrationsSQL selects the applied migrations after a version, for [ScanMigrations]. The column oldest has their declarations.
+func LaterMigrationsSQL(known int64) string {
 	return fmt.Sprintf(`
 select version_id, tstamp, coalesce(cast(n.text as bigint), version_id) as oldest
 from likectl_schema left join likectl_notes n on n.name = 'schema ' || version_id
 where is_applied and version_id > %d order by version_id`, known)
 }
 
-// Rows is the result of a query.
-type Rows interface {
+// MigrationRows is the result of a query.
+type MigrationRows interface {
 	Next() bool
 	Scan(into ...any) error
 	Err() error
 }
 
-// Scan reads the result of [LaterSQL].
-func Scan(rows Rows) (later []store.Migration, _ error) {
+// ScanMigrations reads the result of [LaterMigrationsSQL].
+func ScanMigrations(rows MigrationRows) (later []store.Migration, _ error) {
 	for rows.Next() {
 		m := store.Migration{Name: "from a newer likectl"}
 		if err := rows.Scan(&m.Version, &m.AppliedAt, &m.OldestCompatible); err != nil {
@@ -61,8 +61,8 @@ func Scan(rows Rows) (later []store.Migration, _ error) {
 	return later, rows.Err()
 }
 
-// Oldest returns the oldest version that all the migrations allow.
-func Oldest(later []store.Migration) (oldest int64) {
+// OldestSchema returns the oldest version that all the migrations allow.
+func OldestSchema(later []store.Migration) (oldest int64) {
 	for _, m := range later {
 		oldest = max(oldest, m.OldestCompatible)
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 func TestDeclared(t *testing.T) {
-	require.EqualValues(t, 27, compat.Declared("-- +goose Up\r\n-- oldest compatible schema: 27\r\nselect 1;"))
-	require.Zero(t, compat.Declared("-- oldest compatible schema: 27 or so\n"))
+	require.EqualValues(t, 27, compat.DeclaredOldest("-- +goose Up\r\n-- oldest compatible schema: 27\r\nselect 1;"))
+	require.Zero(t, compat.DeclaredOldest("-- oldest compatible schema: 27 or so\n"))
 }
 
 func TestEveryNewMigrationDeclaresItsCompatibility(t *testing.T) {
@@ -23,7 +23,7 @@ func TestEveryNewMigrationDeclaresItsCompatibility(t *testing.T) {
 		for i, file := range files[last:] {
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)
-			oldest := int(compat.Declared(string(text)))
+			oldest := int(compat.DeclaredOldest(string(text)))
 			require.GreaterOrEqual(t, oldest, last, "%s needs the line `-- oldest compatible schema: N`; see CONTRIBUTING.md", file)
 			require.LessOrEqual(t, oldest, last+i+1, "%s refuses its own release", file)
 		}

@@ -10,14 +10,14 @@ import (
 	"likectl/pkg/ids"
 )
 
-// itemType is the API's spelling of an item type; see profile.RecordSpellings.
-const itemType = "cast(coalesce((select s.text from likectl_notes s where s.name = 'item type ' || t.name), t.name) as text)"
+// itemTypeSQL is the API's spelling of an item type; see profile.RecordSpellings.
+const itemTypeSQL = "cast(coalesce((select s.text from likectl_notes s where s.name = 'item type ' || t.name), t.name) as text)"
 
-// Dialect holds the SQL in which the stores differ.
-type Dialect struct {
-	// Parts selects the rows of [Parts].
+// ViewDialect holds the SQL in which the stores differ.
+type ViewDialect struct {
+	// Parts selects the rows of [ViewPartsSQL].
 	Parts string
-	// Usable is a condition that raises [Refusal], unless that is null.
+	// Usable is a condition that raises [ViewRefusalSQL], unless that is null.
 	Usable string
 	// LikedAt converts e.liked_at.
 	LikedAt string
@@ -27,8 +27,8 @@ type Dialect struct {
 	Broad, Narrow string
 }
 
-// Refusal returns an expression for the reason why the views cannot be used. Its arguments are conditions.
-func Refusal(closed, aboveTier2, otherIDs string) string {
+// ViewRefusalSQL returns an expression for the reason why the views cannot be used. Its arguments are conditions.
+func ViewRefusalSQL(closed, aboveTier2, otherIDs string) string {
 	return fmt.Sprintf(`case
 	when %s then 'likectl has taken this database out of service; see likectl migrate status'
 	when %s then 'the views of likectl work only at tiers 1 and 2; keep a count column with the change feed instead'
@@ -36,9 +36,9 @@ func Refusal(closed, aboveTier2, otherIDs string) string {
 	end`, closed, aboveTier2, otherIDs)
 }
 
-// Parts returns a query for the stored counters that make up each count of the API: the counter itself and its starting
+// ViewPartsSQL returns a query for the stored counters that make up each count of the API: the counter itself and its starting
 // totals, or the weighted counters of a group. configured selects the profile's counters.
-func Parts(configured string) string {
+func ViewPartsSQL(configured string) string {
 	return `
 with configured (name, id, kind, grp, weight, adds_to) as (` + configured + `),
 rules as (select *, id + case when id < 5 then 0 when kind = 'tally' then 192 else 128 end as counter from configured),
@@ -57,11 +57,11 @@ select cast(counter as smallint) as counter, name, weight, own, count(*) over (p
 
 // Counts returns the query of likectl_counts. It has no GROUP BY, which would keep a join from using indexes. Instead,
 // the first stored part of a count stands for the sum. The outer cast gives the column a type in SQLite.
-func (d Dialect) Counts(text ids.Text) string {
+func (d ViewDialect) Counts(text ids.Text) string {
 	const stored = "(select o.count from counters o where o.counter = q.counter and o.item_type = c.item_type and o.item_id = c.item_id)"
 	item, itemJoin := d.id(text.Items, "c.item_id", "i")
 	return fmt.Sprintf(`
-select `+itemType+` as item_type, %[1]s as item_id, p.name as counter,
+select `+itemTypeSQL+` as item_type, %[1]s as item_id, p.name as counter,
 	cast(case when p.alone then p.weight * c.count else (select cast(sum(q.weight * %[3]s) as bigint) from %[4]s q where q.name = p.name) end as bigint) as count
 from %[2]s
 where %[5]s and (p.alone or not exists (select 1 from %[4]s q where q.name = p.name and q.counter < p.counter and %[3]s is not null))`,
@@ -69,18 +69,18 @@ where %[5]s and (p.alone or not exists (select 1 from %[4]s q where q.name = p.n
 }
 
 // Likes returns the query of likectl_likes.
-func (d Dialect) Likes(text ids.Text) string {
+func (d ViewDialect) Likes(text ids.Text) string {
 	user, userJoin := d.id(text.Users, "e.user_id", "u")
 	item, itemJoin := d.id(text.Items, "e.item_id", "i")
 	return fmt.Sprintf(`
-select %s as user_id, `+itemType+` as item_type, %s as item_id, p.name as counter, %s as liked_at
+select %s as user_id, `+itemTypeSQL+` as item_type, %s as item_id, p.name as counter, %s as liked_at
 from %s%s%s
 where %s and p.own and e.liked`, user, item, d.LikedAt, d.joinNames("edges", "e"), userJoin, itemJoin, d.Usable)
 }
 
 // Items returns the query of likectl_items. An item's owner comes from an outer join, because an expression that turned
 // 0 into null would keep a query from using the index of owners.
-func (d Dialect) Items(text ids.Text) string {
+func (d ViewDialect) Items(text ids.Text) string {
 	const sameItem = "%[1]s.item_type = c.item_type and %[1]s.item_id = c.item_id"
 	item, itemJoin := d.id(text.Items, "c.item_id", "i")
 	owner, ownerJoin := d.id(text.Users, "c.owner_id", "u")
@@ -90,7 +90,7 @@ func (d Dialect) Items(text ids.Text) string {
 		ownerJoin += " and c.owner_id > 0"
 	}
 	return fmt.Sprintf(`
-select `+itemType+` as item_type, %s as item_id, %s as owner_id, o.topic,
+select `+itemTypeSQL+` as item_type, %s as item_id, %s as owner_id, o.topic,
 	cast(case c.level when 1 then 'public' when 2 then 'followers' else 'private' end as text) as visibility,
 	cast(case c.state when 1 then 'live' when 2 then 'hidden' else 'deleted' end as text) as state, c.locked
 from item_types t %s items c on `+d.Broad+`%s left%s left join item_topics o on %s
@@ -98,13 +98,13 @@ where %s`, item, owner, d.OrderedJoin, "c.item_type = t.type", itemJoin, ownerJo
 }
 
 // joinNames joins the names of a table's counters and item types.
-func (d Dialect) joinNames(table, alias string) string {
+func (d ViewDialect) joinNames(table, alias string) string {
 	return fmt.Sprintf("%s p cross join item_types t %s %s %s on "+d.Broad+" and "+d.Broad,
 		d.Parts, d.OrderedJoin, table, alias, alias+".counter = p.counter", alias+".item_type = t.type")
 }
 
 // id returns the expression for an id, and the join that it needs. The index of text ids omits erased users.
-func (d Dialect) id(text bool, key, alias string) (expression, join string) {
+func (d ViewDialect) id(text bool, key, alias string) (expression, join string) {
 	if !text {
 		return key, ""
 	}

@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Check fails if the file is missing, empty, unreadable as a database or another store's. It changes nothing.
-func Check(ctx context.Context, folder string) error {
+// CheckFolder fails if the file is missing, empty, unreadable as a database or another store's. It changes nothing.
+func CheckFolder(ctx context.Context, folder string) error {
 	if !identity.HasDatabase(folder) {
 		return identity.CheckDatabase(folder)
 	}
@@ -35,8 +35,8 @@ func Check(ctx context.Context, folder string) error {
 	return nil // an old schema has no notes, and opening the file reports anything else
 }
 
-// Open opens the database of a locked folder with [sqlite.Open] or [sqlite.OpenCached]. It refuses one that has lost commits.
-func Open(ctx context.Context, dir *datadir.Dir, open func(context.Context, string) (*sqlite.Store, error)) (*sqlite.Store, error) {
+// OpenFolder opens the database of a locked folder with [sqlite.Open] or [sqlite.OpenCached]. It refuses one that has lost commits.
+func OpenFolder(ctx context.Context, dir *datadir.Dir, open func(context.Context, string) (*sqlite.Store, error)) (*sqlite.Store, error) {
 	if err := sqlite.CheckWhole(ctx, dir.Database()); err != nil {
 		return nil, err
 	}
