@@ -31,7 +31,7 @@ func (s *Server) Banner(w io.Writer, terminal bool, notes ...string) error {
 		return err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "likectl tier %d: %s\n", c.Tier, architecture(s.tier()))
+	fmt.Fprintf(&b, "likectl tier %d: %s\n", c.Tier, s.tier().Architecture())
 	fmt.Fprintf(&b, "  data      %s\n", s.tier().Backend)
 	fmt.Fprintf(&b, "  promise   %s\n", describeContract(c, len(s.tier().Config.Kafka.Addrs) > 0))
 	signing := cli.CommandLine("token --user ID --data", []string{cli.Word(s.cfg.Data)})

@@ -46,17 +46,17 @@ func AddServeFlags(cmd *cobra.Command) {
 const AdminUsage = "run through the server with this admin listener, such as http://127.0.0.1:9090; a server that runs on --data is found without it"
 
 // UseTarget is [UseStores] for a command that can also work through a running server.
-func UseTarget(cmd *cobra.Command, at *Target) {
+func UseTarget(cmd *cobra.Command, at *installation.Target) {
 	AddStoreFlags(cmd)
 	cmd.PersistentFlags().StringVar(&at.Admin, "admin", "", AdminUsage)
 	UseTargetConfig(cmd, at)
 }
 
 // UseTargetConfig is [UseTarget] for a command that adds the flags itself.
-func UseTargetConfig(cmd *cobra.Command, at *Target) {
+func UseTargetConfig(cmd *cobra.Command, at *installation.Target) {
 	useExplained(cmd, &at.Config, func(cmd *cobra.Command, e *config.Explained) error {
 		if at.Admin == "" && cmd.Flag("admin") != nil {
-			at.preferServer()
+			at.PreferServer()
 		}
 		if at.Admin == "" {
 			hintAtFile(cmd, at.Config)
@@ -75,7 +75,7 @@ func UseStores(cmd *cobra.Command, cfg *config.Config) {
 
 // UseServer adds --admin to a command that needs a running server. The flag defaults to the configured admin listener,
 // and if there is none, to that of the server on the data folder.
-func UseServer(cmd *cobra.Command, at *Target) {
+func UseServer(cmd *cobra.Command, at *installation.Target) {
 	cmd.Flags().StringVar(&at.Admin, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener; with -c, that of the file; found from --data")
 	UseConfig(cmd, &at.Config, func(cmd *cobra.Command) (err error) {
 		if !cmd.Flags().Changed("admin") {

@@ -22,11 +22,11 @@ func (s *Server) startDashboard(ctx context.Context) *dashboard.Dashboard {
 		serving := s.host.Serving()
 		cfg := serving.Tier.Config
 		in := dashboard.Instance{
-			Host: host, Version: version, Architecture: architecture(serving.Tier), Tier: cfg.Tier, Roles: s.cfg.Roles,
+			Host: host, Version: version, Architecture: serving.Tier.Architecture(), Tier: cfg.Tier, Roles: s.cfg.Roles,
 			Region: cfg.Region, Regions: serving.Tier.RegionNames(), Migration: s.migration(context.WithoutCancel(ctx)), Status: serving.Ladder.Status(),
 			Admin: "http://" + s.cfg.AdminListen, Data: shellPath(s.cfg.Data), Changes: installation.RecordsChanges(s.cfg),
 		}
-		in.Substitutes = substitutes(cfg)
+		in.Substitutes = installation.Substitutes(cfg)
 		in.Store = "--data " + in.Data
 		if file := cfg.File(); file != "" {
 			in.Store += " -c " + shellPath(file)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/migrate/installation"
 	"likectl/pkg/doctor"
 )
 
@@ -14,7 +15,7 @@ func TestDoctorWarnsOfAnItemThatOutgrowsOrderLatest(t *testing.T) {
 	for _, setup := range []string{"1", "postgres"} {
 		w := writers{caller{t, serveText(t, setup, nil)[0], "backend"}}
 		warns := func() bool {
-			findings := Diagnose(t.Context(), w.s.tier().Config, 1)
+			findings := installation.Diagnose(t.Context(), w.s.tier().Config, 1)
 			return slices.ContainsFunc(findings, func(f doctor.Finding) bool { return f.Check == "latest likers" })
 		}
 

@@ -171,7 +171,7 @@ func (s *stack) demoPage() http.Handler {
 	}
 	return adminapi.LocalOnly(demo.Page{
 		Tier:         s.Tier.Config.Tier,
-		Architecture: architecture(s.Tier),
+		Architecture: s.Tier.Architecture(),
 		Text:         s.cfg.IDs.Text(),
 		ItemType:     s.itemType(),
 		Counters:     s.cfg.Counters,

@@ -14,8 +14,6 @@ import (
 
 // ServeAndReport serves until ctx ends. It calls ready with the addresses of the listeners once every backend of every
 // embedded region is up, so that the first request is not served in a degraded mode.
-//
-//go:noinline
 func ServeAndReport(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(api, admin string) error) error {
 	const checkEvery = 5 * time.Millisecond
 	s, err := Open(ctx, cfg, log, false)

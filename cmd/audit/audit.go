@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/tiers/tier5"
 )
 
 // NewAuditCmd returns the command.
@@ -64,16 +65,16 @@ func NewAuditCmd() *cobra.Command {
 		case !cfg.Needs().Regions || cfg.Embedded:
 			return cli.Usagef("give the configuration of a tier 5 service on real backends with -c; to compare a count with its likes, use `likectl reconcile --item`")
 		}
-		t, err := app.OpenPublished(cmd.Context(), cfg)
+		t, err := installation.OpenPublished(cmd.Context(), cfg)
 		if err != nil {
 			return err
 		}
 		if isText {
-			k.Item.ID, err = installation.Key[likes.ItemID](cmd.Context(), t.IDs, ids.Items, ids.Fresh, text)
+			k.Item.ID, err = installation.Key[likes.ItemID](cmd.Context(), t.Codec, ids.Items, ids.Fresh, text)
 		}
 		var r report
 		if err == nil {
-			r, err = read(cmd.Context(), t, k, *limit)
+			r, err = read(cmd.Context(), t.Publisher(), k, *limit)
 		}
 		if err == nil {
 			err = r.print(cmd.OutOrStdout(), output, cfg)
@@ -109,8 +110,8 @@ func appendVersions(to []version, counts []global.RegionCount) []version {
 	return to
 }
 
-func read(ctx context.Context, p *app.Published, k store.Key, limit int) (r report, err error) {
-	own, err := p.Counts(ctx, []store.Key{k})
+func read(ctx context.Context, p *tier5.Publisher, k store.Key, limit int) (r report, err error) {
+	own, err := p.Own.Counts(ctx, []store.Key{k})
 	if err != nil {
 		return r, err
 	}

@@ -29,7 +29,7 @@ type backupOptions struct {
 	noWait  bool
 	replica bool
 	output  cli.Output
-	app.Target
+	installation.Target
 }
 
 // NewBackupCmd returns the command.
@@ -151,7 +151,7 @@ func save(ctx context.Context, out, errOut io.Writer, o backupOptions) (sum back
 	var p backup.Progress
 	defer progress.Start(errOut, "rows", p.Sample).Stop()
 
-	err = o.With(ctx, installation.Options{AnyIDs: true, Replica: o.replica}, func(in *app.Service) error {
+	err = o.With(ctx, installation.Options{AnyIDs: true, Replica: o.replica}, func(in *installation.Installation) error {
 		from = in.Name
 		unknown, _ = in.UnknownSpools(ctx) // the backup reports a store that cannot be read
 		r, err := in.Backup(ctx, o.noWait)

@@ -14,6 +14,7 @@ import (
 	"likectl/benchmarks/workload"
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 )
 
@@ -26,7 +27,7 @@ type flags struct {
 	seed                        uint64
 	poisson, unchecked, product bool
 	watch, itemIDs              []string
-	target                      app.Target
+	target                      installation.Target
 	given                       func(flag string) bool
 }
 

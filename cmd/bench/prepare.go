@@ -12,7 +12,6 @@ import (
 
 	"likectl/benchmarks/bench"
 	"likectl/benchmarks/workload"
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/auth"
@@ -23,7 +22,7 @@ import (
 
 // prepare copies the server's id settings into c, and creates the API tokens for the run. It refuses to put
 // test items into a store that is in use.
-func prepare(ctx context.Context, c *bench.Config, cfg config.Config, admin *app.Service, ttl time.Duration) (err error) {
+func prepare(ctx context.Context, c *bench.Config, cfg config.Config, admin *installation.Installation, ttl time.Duration) (err error) {
 	c.IDs = admin.IDs
 	if err := checkItemIDs(c); err != nil {
 		return cli.Usagef("--item-id: %w", err)
@@ -50,7 +49,7 @@ func prepare(ctx context.Context, c *bench.Config, cfg config.Config, admin *app
 }
 
 // refuseRealLikes fails if the store's first pages have a like of anybody but a test user.
-func refuseRealLikes(ctx context.Context, admin *app.Service) error {
+func refuseRealLikes(ctx context.Context, admin *installation.Installation) error {
 	const pages = 20
 	var after likes.Edge
 	for range pages {
@@ -98,7 +97,7 @@ func checkItemIDs(c *bench.Config) (err error) {
 
 // explainNoServer replaces the error of a failed connection if nothing listens at the admin address. That error may be
 // about a missing secret, which is only a symptom.
-func explainNoServer(ctx context.Context, at app.Target, cause error) error {
+func explainNoServer(ctx context.Context, at installation.Target, cause error) error {
 	address, err := url.Parse(at.Admin)
 	if err != nil {
 		return cause

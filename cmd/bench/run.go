@@ -14,13 +14,13 @@ import (
 	"likectl/benchmarks/bench"
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/client"
 	"likectl/pkg/progress"
 	"likectl/pkg/scrape"
+	"likectl/pkg/store/postgres"
 	"likectl/pkg/telemetry"
 )
 
@@ -28,7 +28,7 @@ import (
 type Options struct {
 	// Bench configures the run, except for settings read from the server.
 	Bench bench.Config
-	app.Target
+	installation.Target
 	// Out is the file that the result is stored in, or "".
 	Out    string
 	Output cli.Output
@@ -226,7 +226,7 @@ func connect(ctx context.Context, o Options, runs int) (c bench.Config, end func
 
 	closeWAL := func() {}
 	if dsn := o.Config.Postgres.DSN.Reveal(); dsn != "" {
-		wal, err := app.OpenWAL(ctx, dsn)
+		wal, err := postgres.OpenWAL(ctx, dsn)
 		if err != nil {
 			return c, nil, fmt.Errorf("nothing was sent: %w", err)
 		}

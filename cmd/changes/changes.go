@@ -24,7 +24,7 @@ import (
 )
 
 type changesOptions struct {
-	app.Target
+	installation.Target
 	cursor, cursorFile string
 	follow             bool
 	counters, causes   []string
@@ -59,7 +59,7 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 		}
 
 		ctx := cmd.Context()
-		err := o.With(ctx, installation.Options{}, func(in *app.Service) error {
+		err := o.With(ctx, installation.Options{}, func(in *installation.Installation) error {
 			return o.print(ctx, in, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		})
 		if errors.Is(err, likes.ErrInvalid) {
@@ -77,7 +77,7 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 	return cmd
 }
 
-func (o *changesOptions) print(ctx context.Context, in *app.Service, out, messages io.Writer) error {
+func (o *changesOptions) print(ctx context.Context, in *installation.Installation, out, messages io.Writer) error {
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
 	only := changes.Selection{Counters: strings.Join(o.counters, ","), Causes: strings.Join(o.causes, ",")}

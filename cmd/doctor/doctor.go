@@ -13,6 +13,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 )
@@ -69,7 +70,7 @@ The exit code is 1 if anything failed, else 0.`,
 
 // runDoctor performs the checks, prints them, and returns an error if any failed.
 func runDoctor(ctx context.Context, w io.Writer, o doctorOptions) error {
-	report := findings(app.Diagnose(ctx, o.Config, o.Instances))
+	report := findings(installation.Diagnose(ctx, o.Config, o.Instances))
 	if ctx.Err() != nil {
 		return cli.WithCode(cli.Interrupted, errors.New("interrupted; nothing was changed"))
 	}

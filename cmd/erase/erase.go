@@ -31,7 +31,7 @@ type eraseOptions struct {
 	// PerSecond bounds how many rows are erased in a second.
 	PerSecond int
 	Output    cli.Output
-	app.Target
+	installation.Target
 }
 
 type runFunc func(ctx context.Context, out, errOut io.Writer, o eraseOptions) error

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -73,7 +73,7 @@ const (
 	stateFinished   = "erased"
 )
 
-func dryRun(ctx context.Context, out io.Writer, o eraseOptions, e *app.Service) error {
+func dryRun(ctx context.Context, out io.Writer, o eraseOptions, e *installation.Installation) error {
 	at, begun, err := e.Erasure(ctx, o.User)
 	if err != nil {
 		return err

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/bounded"
@@ -24,7 +23,7 @@ import (
 )
 
 // withInstallation opens the installation for erasing users, calls do, and closes the installation.
-func withInstallation(ctx context.Context, o eraseOptions, do func(*app.Service) error) (err error) {
+func withInstallation(ctx context.Context, o eraseOptions, do func(*installation.Installation) error) (err error) {
 	e, err := o.Open(ctx, installation.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
@@ -35,7 +34,7 @@ func withInstallation(ctx context.Context, o eraseOptions, do func(*app.Service)
 
 // runErase erases or merges a user and prints the receipt.
 func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
-	return withInstallation(ctx, o, func(e *app.Service) error {
+	return withInstallation(ctx, o, func(e *installation.Installation) error {
 		if err := checkReceiptFile(ctx, o, e); err != nil {
 			return err
 		}
@@ -69,7 +68,7 @@ func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error 
 }
 
 // checkReceiptFile fails if the receipt would replace anything but an earlier receipt for the same user.
-func checkReceiptFile(ctx context.Context, o eraseOptions, e *app.Service) error {
+func checkReceiptFile(ctx context.Context, o eraseOptions, e *installation.Installation) error {
 	info, _ := os.Stat(o.Receipt) // creating the file reports a bad path
 	if info == nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return nil
@@ -107,7 +106,7 @@ func save(file *export.File, receipt erase.Receipt, err error) error {
 }
 
 // eraseUser erases or merges the user, waits for completion, and returns the receipt.
-func eraseUser(ctx context.Context, errOut io.Writer, o eraseOptions, e *app.Service) (erase.Receipt, error) {
+func eraseUser(ctx context.Context, errOut io.Writer, o eraseOptions, e *installation.Installation) (erase.Receipt, error) {
 	left, err := e.Remains(ctx, o.User)
 	if err != nil {
 		return erase.Receipt{}, cli.Unchanged(err)
@@ -180,7 +179,7 @@ func verify(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 		}
 		receipt = &r
 	}
-	return withInstallation(ctx, o, func(e *app.Service) error {
+	return withInstallation(ctx, o, func(e *installation.Installation) error {
 		if err := o.resolve(ctx, e.IDs, ids.Fresh); err != nil {
 			return err
 		}
@@ -224,7 +223,7 @@ func readReceipt(path string) (erase.Receipt, error) {
 }
 
 func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
-	return withInstallation(ctx, o, func(e *app.Service) error {
+	return withInstallation(ctx, o, func(e *installation.Installation) error {
 		users, err := e.Unfinished(ctx, store.MaxErase)
 		if err != nil {
 			return err
@@ -254,7 +253,7 @@ func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 }
 
 func resume(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
-	return withInstallation(ctx, o, func(e *app.Service) error {
+	return withInstallation(ctx, o, func(e *installation.Installation) error {
 		var users atomic.Int64
 		bar := progress.Start(errOut, "users", func() progress.Sample { return progress.Sample{Done: users.Load()} })
 		sum, err := erase.Resume(ctx, e, o.PerSecond, func(likes.UserID, store.Erasure) error { users.Add(1); return nil })

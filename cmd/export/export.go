@@ -11,6 +11,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/export"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
@@ -34,7 +35,7 @@ type exportOptions struct {
 	NoWait bool
 	// Replica reads the edges from the databases' replicas.
 	Replica bool
-	app.Target
+	installation.Target
 }
 
 // NewExportCmd returns the command.

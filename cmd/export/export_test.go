@@ -16,7 +16,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/cmd/imports"
 	"likectl/migrate/installation"
@@ -114,7 +113,7 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
 	require.NoError(t, tier.Close(t.Context()))
-	in, err := app.Target{Config: cfg}.Open(t.Context(), installation.Options{})
+	in, err := installation.Target{Config: cfg}.Open(t.Context(), installation.Options{})
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -147,7 +146,7 @@ func TestInterruptedWhileConnecting(t *testing.T) {
 	}()
 	cfg := config.Default()
 	cfg.Postgres.DSN = config.Secret("postgres://likectl@" + silent.Addr().String() + "/likes")
-	o := exportOptions{Path: filepath.Join(t.TempDir(), "x.csv"), Format: "csv", Target: app.Target{Config: cfg}}
+	o := exportOptions{Path: filepath.Join(t.TempDir(), "x.csv"), Format: "csv", Target: installation.Target{Config: cfg}}
 
 	err = runExport(ctx, io.Discard, io.Discard, o)
 

@@ -36,11 +36,11 @@ promote and fold do it by hand. A count is exact either way.`,
 		Args: cobra.NoArgs,
 	}
 
-	var at app.Target
+	var at installation.Target
 	app.UseTarget(cmd, &at)
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return withShards(cmd.Context(), &at, func(in *app.Service) error {
+		return withShards(cmd.Context(), &at, func(in *installation.Installation) error {
 			return listHot(cmd.Context(), cmd.OutOrStdout(), in, output)
 		})
 	}
@@ -64,7 +64,7 @@ promote and fold do it by hand. A count is exact either way.`,
 		c.Example = "  likectl hot " + c.Name() + " post:123 -c configs/tier4.yaml"
 		counter := c.Flags().String("counter", likes.Likes.String(), "likes, saves or a set from counter_types")
 		c.RunE = func(c *cobra.Command, args []string) error {
-			return withShards(c.Context(), &at, func(in *app.Service) (err error) {
+			return withShards(c.Context(), &at, func(in *installation.Installation) (err error) {
 				cli.NameStore(c.ErrOrStderr(), output, in.Name)
 
 				var k store.Key
@@ -88,8 +88,8 @@ promote and fold do it by hand. A count is exact either way.`,
 }
 
 // withShards opens the service and calls do. It refuses a tier that does not shard counters.
-func withShards(ctx context.Context, at *app.Target, do func(*app.Service) error) error {
-	return at.With(ctx, installation.Options{}, func(in *app.Service) error {
+func withShards(ctx context.Context, at *installation.Target, do func(*installation.Installation) error) error {
+	return at.With(ctx, installation.Options{}, func(in *installation.Installation) error {
 		if in.Shards == nil {
 			return cli.Usagef("tiers 1 to 3 keep every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL")
 		}
@@ -122,7 +122,7 @@ type hotRow struct {
 }
 
 // listHot prints the sharded counters, the busiest first.
-func listHot(ctx context.Context, w io.Writer, in *app.Service, output cli.Output) error {
+func listHot(ctx context.Context, w io.Writer, in *installation.Installation, output cli.Output) error {
 	all, err := in.Shards.Sharded(ctx)
 	if err != nil {
 		return err

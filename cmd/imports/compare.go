@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/ingest"
@@ -95,7 +94,7 @@ func compare(ctx context.Context, s streams, o importOptions) (err error) {
 type comparison struct {
 	importOptions
 	streams
-	service  *app.Service
+	service  *installation.Installation
 	began    time.Time
 	snapshot ingest.Snapshot
 	reader   *ingest.Reader

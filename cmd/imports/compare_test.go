@@ -13,7 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
@@ -27,11 +26,11 @@ import (
 )
 
 // withService opens a data folder with the settings votes.
-func withService(t *testing.T, data string, do func(*app.Service)) {
+func withService(t *testing.T, data string, do func(*installation.Installation)) {
 	t.Helper()
 	cfg, err := config.Load(write(t, "likectl.yaml", votes), map[string]any{"data": data})
 	require.NoError(t, err)
-	require.NoError(t, app.Target{Config: cfg}.With(t.Context(), installation.Options{}, func(s *app.Service) error {
+	require.NoError(t, installation.Target{Config: cfg}.With(t.Context(), installation.Options{}, func(s *installation.Installation) error {
 		do(s)
 		return nil
 	}))
@@ -40,7 +39,7 @@ func withService(t *testing.T, data string, do func(*app.Service)) {
 // storedLikes returns the likes of a data folder as "user counter item", by counter and then by name.
 func storedLikes(t *testing.T, data string) (all []string) {
 	t.Helper()
-	withService(t, data, func(s *app.Service) {
+	withService(t, data, func(s *installation.Installation) {
 		page, err := s.WalkEdges(t.Context(), likes.Edge{}, store.MaxWalk)
 		require.NoError(t, err)
 		counters := map[string]likes.Counter{}
@@ -58,7 +57,7 @@ func storedLikes(t *testing.T, data string) (all []string) {
 }
 
 // click stores a user's own like or unlike with the time at which it was made.
-func click(t *testing.T, s *app.Service, ago time.Duration, op likes.Op, user, item string) {
+func click(t *testing.T, s *installation.Installation, ago time.Duration, op likes.Op, user, item string) {
 	t.Helper()
 	keys, err := s.IDs.Keys(t.Context(), []ids.Name{{Kind: ids.Users, Text: user}, {Kind: ids.Items, Text: item}}, ids.Create)
 	require.NoError(t, err)
@@ -69,7 +68,7 @@ func click(t *testing.T, s *app.Service, ago time.Duration, op likes.Op, user, i
 
 func clickAt(t *testing.T, data string, ago time.Duration, op likes.Op, user string) {
 	t.Helper()
-	withService(t, data, func(s *app.Service) { click(t, s, ago, op, user, "x") })
+	withService(t, data, func(s *installation.Installation) { click(t, s, ago, op, user, "x") })
 }
 
 // compared runs a comparison with a file that was written ten minutes ago.
@@ -114,7 +113,7 @@ func TestARepairUndoesNoLaterClick(t *testing.T) {
 		require.Equal(t, []int64{1, 2}, []int64{r.Equal, r.Newer})
 		require.Equal(t, before, storedLikes(t, data))
 	}
-	withService(t, data, func(s *app.Service) {
+	withService(t, data, func(s *installation.Installation) {
 		keys, err := s.IDs.Keys(t.Context(), []ids.Name{{Kind: ids.Users, Text: "unknown"}}, ids.Fresh)
 		require.NoError(t, err)
 		require.Zero(t, keys[0], "a comparison stores no text id")
@@ -155,7 +154,7 @@ func TestARepairKeepsALaterClickThatChangedNothing(t *testing.T) {
 
 // lateClick is a service that gets one more like in the first barrier after its scan.
 type lateClick struct {
-	*app.Service
+	*installation.Installation
 	barriers int
 	click    func()
 }
@@ -165,15 +164,15 @@ func (s *lateClick) Barrier(ctx context.Context) error {
 	if s.barriers++; s.barriers > beforeTheScan {
 		s.click()
 	}
-	return s.Service.Barrier(ctx)
+	return s.Installation.Barrier(ctx)
 }
 
 func TestAClickOnItsWayToTheServiceIsAwaited(t *testing.T) {
 	data := t.TempDir()
 	imported(t, data, "user_id,item_id\neva,x\n", plainFlags(t)...)
-	withService(t, data, func(s *app.Service) {
+	withService(t, data, func(s *installation.Installation) {
 		settled := time.Now().Add(300 * time.Millisecond)
-		late := &lateClick{Service: s, click: func() {
+		late := &lateClick{Installation: s, click: func() {
 			require.True(t, time.Now().After(settled))
 			click(t, s, 0, likes.Set, "ian", "y")
 		}}
@@ -201,7 +200,7 @@ func TestARepairMendsAWrongMapping(t *testing.T) {
 
 	compared(t, data, table, cli.OK, append(right, "--repair")...)
 	require.Equal(t, []string{"eva likes x", "ian likes x"}, storedLikes(t, data))
-	withService(t, data, func(s *app.Service) {
+	withService(t, data, func(s *installation.Installation) {
 		page, err := s.WalkEdges(t.Context(), likes.Edge{}, store.MaxWalk)
 		require.NoError(t, err)
 		times := []time.Time{page.Members[0].LikedAt, page.Members[1].LikedAt}
@@ -229,7 +228,7 @@ func TestAComparisonFollowsMergesAndErasures(t *testing.T) {
 	const table = "user_id,item_id,action,liked_at\neva,old,like,2025-01-01\nian,x,like,2025-01-01\nian,old,unlike,2025-01-02\ntwin,y,like,\ngone,y,like,\njo,z,like,\n"
 	data := t.TempDir()
 	imported(t, data, table, plainFlags(t)...)
-	withService(t, data, func(s *app.Service) {
+	withService(t, data, func(s *installation.Installation) {
 		from, err := s.Item(t.Context(), ids.Fresh, "post:old")
 		require.NoError(t, err)
 		into, err := s.Item(t.Context(), ids.Fresh, "post:x")
@@ -248,7 +247,7 @@ func TestMergedItemsWithOneIDKeepTheirOwnRows(t *testing.T) {
 	const table = "user_id,item_type,item_id,action,liked_at\neva,post,7,like,2025-01-01\neva,reel,7,unlike,2025-01-02\nian,post,x,like,2025-01-01\n"
 	data := t.TempDir()
 	imported(t, data, table, plainFlags(t)...)
-	withService(t, data, func(s *app.Service) {
+	withService(t, data, func(s *installation.Installation) {
 		into, err := s.Item(t.Context(), ids.Fresh, "post:x")
 		require.NoError(t, err)
 		for _, name := range []string{"post:7", "reel:7"} {

@@ -10,6 +10,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
@@ -37,7 +38,7 @@ type importOptions struct {
 	Output cli.Output
 	// Create allows creating a new embedded store.
 	Create bool
-	app.Target
+	installation.Target
 
 	database string // name of the source database for messages; it contains no password
 }

@@ -16,7 +16,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/adminapi"
@@ -242,7 +241,7 @@ func TestWhatFailsBeforeAnythingWasApplied(t *testing.T) {
 		{likes.ErrInvalid, "likes of product:4250 by user 7: boom; nothing was imported"},
 		{likes.ErrFenced, "nothing was imported"},
 	} {
-		o := importOptions{Path: "x.csv", Batch: 1, Target: app.Target{Config: config.Default()}}
+		o := importOptions{Path: "x.csv", Batch: 1, Target: installation.Target{Config: config.Default()}}
 		o.Reading.Types = types
 		in := &input{Reader: strings.NewReader("user_id,item_type,item_id\n7,product,4250\n"), close: func() error { return nil }}
 		var out bytes.Buffer
@@ -264,7 +263,7 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 	seen := make(chan struct{}, 1)
 	go func() {
 		defer close(done)
-		o := importOptions{Path: "-", Batch: 1, Target: app.Target{Config: config.Default()}}
+		o := importOptions{Path: "-", Batch: 1, Target: installation.Target{Config: config.Default()}}
 		o.Reading.Types = likes.DefaultItemTypes()
 		in, err := openInput(ctx, stdin, "-")
 		if err != nil {

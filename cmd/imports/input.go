@@ -9,19 +9,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
+	"likectl/pkg/store/postgres/source"
 )
 
 // input is a file, a stream or the result of a query.
 type input struct {
-	io.Reader           // nil for a query
-	rows      app.Query // nil unless the input is a query
+	io.Reader              // nil for a query
+	rows      *source.Rows // nil unless the input is a query
 	// runQuery starts the query, for each pass over it.
-	runQuery func() (app.Query, error)
+	runQuery func() (*source.Rows, error)
 	file     *os.File  // nil unless the input is a regular file
 	modified time.Time // when the file was last written
 	size     int64     // size in bytes; 0 if unknown
@@ -69,7 +69,7 @@ func openInput(ctx context.Context, stdin io.Reader, path string) (*input, error
 
 // openQuery runs query on the database given with --from.
 func openQuery(ctx context.Context, dsn, query string) (*input, error) {
-	in := &input{runQuery: func() (app.Query, error) { return app.OpenQuery(ctx, dsn, query) }}
+	in := &input{runQuery: func() (*source.Rows, error) { return source.Open(ctx, dsn, query) }}
 	in.close = func() error { return in.rows.Close() }
 
 	var err error

@@ -8,7 +8,6 @@ import (
 	"io"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
@@ -21,7 +20,7 @@ import (
 type target struct {
 	// open opens the store. It is called only after the input has proved readable, so that a rejected file does
 	// not leave a new store behind.
-	open func() (*app.Service, error)
+	open func() (*installation.Installation, error)
 	// lanes is the number of batches that are applied concurrently. Zero selects the default.
 	lanes int
 }
@@ -52,7 +51,7 @@ func runImport(ctx context.Context, s streams, o importOptions) (err error) {
 	}
 	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
 
-	t := &target{open: func() (*app.Service, error) {
+	t := &target{open: func() (*installation.Installation, error) {
 		return o.Open(ctx, installation.Options{Create: o.Create, Register: true})
 	}}
 	if err := o.describe(ctx); err != nil {
@@ -111,7 +110,7 @@ func importInto(ctx context.Context, s streams, o importOptions, in *input, t *t
 	}
 
 	var apply ingest.ApplyFunc // nil in a dry run
-	to := new(app.Service)
+	to := new(installation.Installation)
 	if !o.DryRun {
 		if to, err = t.open(); err != nil {
 			return fmt.Errorf("nothing was imported: %w", err)
@@ -128,7 +127,7 @@ func importInto(ctx context.Context, s streams, o importOptions, in *input, t *t
 	c.ConcurrentItems = true
 	isPipe := in.file == nil && in.rows == nil // if it paused, rows would wait in the sort buffer
 	// A run stores its text ids before its rows. Postgres is faster if it gets both at once.
-	gainsBySorting := !reading.Text.Any() || to.OnSQLite
+	gainsBySorting := !reading.Text.Any() || to.OnSQLite()
 	if gainsBySorting && !isPipe {
 		c.Run = ingest.MaxRun
 	}

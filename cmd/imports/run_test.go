@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/ingest"
@@ -64,8 +63,8 @@ func (a applier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	return a.apply(ctx, ms)
 }
 
-func applying(apply ingest.ApplyFunc) func() (*app.Service, error) {
-	return func() (*app.Service, error) {
-		return &app.Service{Access: applier{apply: apply}, Close: func(context.Context) error { return nil }}, nil
+func applying(apply ingest.ApplyFunc) func() (*installation.Installation, error) {
+	return func() (*installation.Installation, error) {
+		return &installation.Installation{Access: applier{apply: apply}, Close: func(context.Context) error { return nil }}, nil
 	}
 }

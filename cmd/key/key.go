@@ -21,7 +21,7 @@ var errUnknown = errors.New("the store has no such id")
 
 // NewKeyCmd returns the command.
 func NewKeyCmd() *cobra.Command {
-	var at app.Target
+	var at installation.Target
 	var user, item, key string
 	cmd := &cobra.Command{
 		Use:   "key --user ID | --item ID | --number KEY",
@@ -49,7 +49,7 @@ reconcile --item takes either form.`,
 		if given == "" || several {
 			return cli.Usagef("give one of --user, --item and --number")
 		}
-		return at.With(cmd.Context(), installation.Options{}, func(in *app.Service) error {
+		return at.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error {
 			answer, err := translate(cmd.Context(), in.IDs, user, item, key)
 			if err == nil {
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), answer)

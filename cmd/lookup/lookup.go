@@ -40,14 +40,14 @@ the counts of their items equal the edges. likectl export --user lists all react
 }
 
 func withLookup[T any](cmd *cobra.Command, find func(moderation.Moderator, context.Context, moderation.Query) (T, error), show func(io.Writer, T) error) *cobra.Command {
-	var at app.Target
+	var at installation.Target
 	var output cli.Output
 	app.UseTarget(cmd, &at)
 	cli.OutputFlag(cmd, &output)
 	limit := cmd.Flags().Int("limit", 20, "show the `N` most recent reactions, up to 500")
 	cmd.Args = cobra.ExactArgs(1)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return at.With(cmd.Context(), installation.Options{}, func(in *app.Service) error {
+		return at.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error {
 			switch found, err := find(in.Moderator, cmd.Context(), moderation.Query{ID: args[0], Limit: *limit}); {
 			case err != nil:
 				return usage.Mark(err)

@@ -31,7 +31,7 @@ type mergeReport struct {
 // NewMergeItemsCmd returns the command.
 func NewMergeItemsCmd() *cobra.Command {
 	var r mergeReport
-	var at app.Target
+	var at installation.Target
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "merge-items --from TYPE:ID --into TYPE:ID",
@@ -56,7 +56,7 @@ liked throughout. If the command is interrupted, run it again; nothing counts tw
 		if r.From == "" || r.Into == "" {
 			return cli.Usagef("--from and --into are both needed, such as --from post:41 --into post:42; nothing was changed")
 		}
-		err := at.With(cmd.Context(), installation.Options{}, func(in *app.Service) error {
+		err := at.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error {
 			cli.NameStore(cmd.ErrOrStderr(), output, in.Name)
 			return r.merge(cmd.Context(), in)
 		})
@@ -68,7 +68,7 @@ liked throughout. If the command is interrupted, run it again; nothing counts tw
 	return cmd
 }
 
-func (r *mergeReport) merge(ctx context.Context, in *app.Service) (err error) {
+func (r *mergeReport) merge(ctx context.Context, in *installation.Installation) (err error) {
 	request := itemmerge.Request{DryRun: r.DryRun}
 	// Resolve the ids twice. The first pass only validates them, so that nothing is stored if either is invalid. The
 	// second pass creates any missing keys.

@@ -14,6 +14,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate"
+	"likectl/migrate/host"
 	"likectl/migrate/installation"
 	"likectl/pkg/progress"
 	"likectl/pkg/retry"
@@ -22,7 +23,7 @@ import (
 
 // migrateOptions are the parsed flags and arguments.
 type migrateOptions struct {
-	app.Target
+	installation.Target
 	Request migrate.Request
 	// Watch keeps printing the status until the migration waits for the operator or ends.
 	Watch  bool
@@ -168,7 +169,7 @@ func runMigrate(ctx context.Context, w, errOut io.Writer, o migrateOptions) (err
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
 	if waits {
 		cli.NameStore(errOut, o.Output, service.Name)
-		if o.alone, err = service.StandIn(ctx); err != nil {
+		if o.alone, err = host.StandIn(ctx, o.Config, service); err != nil {
 			return err
 		}
 	}
@@ -210,7 +211,7 @@ const (
 )
 
 // wait prints the progress until the migration reaches its goal.
-func wait(ctx context.Context, errOut io.Writer, service *app.Service, s migrate.Status, alone bool) (migrate.Status, error) {
+func wait(ctx context.Context, errOut io.Writer, service *installation.Installation, s migrate.Status, alone bool) (migrate.Status, error) {
 	watcher := watcher{out: errOut, terminal: progress.IsTerminal(errOut)}
 	defer watcher.erase()
 	for read := time.Now(); !s.Arrived(); {

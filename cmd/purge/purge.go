@@ -11,6 +11,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/cmd/erase"
+	"likectl/migrate/installation"
 	"likectl/pkg/ingest"
 )
 
@@ -25,7 +26,7 @@ type purgeOptions struct {
 	// PerSecond bounds how many rows are erased in a second.
 	PerSecond int
 	Output    cli.Output
-	app.Target
+	installation.Target
 }
 
 // name returns the name of the input for use in messages.

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/fromlog"
@@ -22,7 +21,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o reconcileOptions) 
 	if !o.Config.Needs().Log && installation.RequireStore(o.Config) != nil {
 		return noLog(o.Config.Tier)
 	}
-	t, err := app.OpenStores(ctx, o.Config, installation.Options{KeepBacklog: true, ClosedTopic: o.Log.ClosedTopic})
+	t, err := installation.OpenTier(ctx, o.Config, installation.Options{KeepBacklog: true, ClosedTopic: o.Log.ClosedTopic})
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
@@ -32,7 +31,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o reconcileOptions) 
 	switch {
 	case !o.Config.Needs().Log:
 		return noLog(o.Config.Tier)
-	case !o.Config.Embedded && !t.Embedded && len(o.Config.Kafka.Addrs) == 0:
+	case !o.Config.Embedded && !t.Side.Embedded && len(o.Config.Kafka.Addrs) == 0:
 		return cli.Usagef("nothing was compared: the service runs tier %d, but kafka.addrs is not set; pass its configuration with -c", o.Config.Tier)
 	}
 
@@ -40,7 +39,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o reconcileOptions) 
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
-	p := &logPrinter{w: out, o: o, types: t.Types(), texts: textIDsOf(ctx, t.IDs), target: t.Name}
+	p := &logPrinter{w: out, o: o, types: t.Types(), texts: textIDsOf(ctx, t.Codec), target: t.Backend}
 	walk, err := fromlog.New(ctx, stores, fromlog.Config{
 		Since: o.Log.Since, Until: o.Log.Until, Partitions: o.Log.Partitions, DryRun: o.DryRun, PerSecond: o.PerSecond, Remembered: o.Config.Events.Retention,
 	}, p.found)
@@ -61,7 +60,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o reconcileOptions) 
 	return logVerdict(o, sum, err)
 }
 
-func bindTopic(ctx context.Context, errOut io.Writer, t *app.Stores) error {
+func bindTopic(ctx context.Context, errOut io.Writer, t *installation.Tier) error {
 	n, err := t.BindTopic(ctx)
 	if n > 0 {
 		_, _ = fmt.Fprintf(errOut, "bound %s to topic %s; start the instances with this configuration, and they apply it\n", cli.Count(int64(n), "database"), t.Config.Kafka.Topic)

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 )
@@ -29,7 +29,7 @@ type driftPrinter struct {
 	largest largest
 }
 
-func newPrinter(w io.Writer, o reconcileOptions, t *app.Service) *driftPrinter {
+func newPrinter(w io.Writer, o reconcileOptions, t *installation.Installation) *driftPrinter {
 	return &driftPrinter{w: w, output: o.Output, dryRun: o.DryRun, admin: o.Admin, types: t.Types, store: t.Name, items: o.Items}
 }
 

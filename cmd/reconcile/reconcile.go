@@ -10,6 +10,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 )
@@ -25,7 +26,7 @@ type reconcileOptions struct {
 	// Start says whether --all goes on where an earlier run stopped.
 	Start  reconcile.Start
 	Output cli.Output
-	app.Target
+	installation.Target
 	// FromLog compares edges, events and counters with the log, using the options in Log.
 	FromLog bool
 	Log     LogOptions

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/allregions"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -41,7 +41,7 @@ finished, those changes get 503. Likes go on.`,
 	lost := cmd.Flags().Bool("lost", false, "promote even if the old home is out of reach")
 	execute := cmd.Flags().Bool("execute", false, "carry the promotion out")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return withRegions(cmd, *cfg, output, func(all app.Regions, known tier5.Topology) error {
+		return withRegions(cmd, *cfg, output, func(all *allregions.Regions, known tier5.Topology) error {
 			p, err := all.Promote(cmd.Context(), args[0], *lost, *execute)
 			switch {
 			case err != nil && *execute && !errors.Is(err, likes.ErrInvalid):

@@ -16,6 +16,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/allregions"
+	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
@@ -70,11 +71,12 @@ func requireRealRegions(cfg *config.Config, do func(*cobra.Command, []string) er
 	}
 }
 
-// withRegions is [app.WithRegions], but first says which stores the command works on.
-func withRegions(cmd *cobra.Command, cfg config.Config, output cli.Output, do func(app.Regions, tier5.Topology) error) error {
-	return app.WithRegions(cmd.Context(), cfg, func(all app.Regions, known tier5.Topology) error {
+// withRegions is [allregions.With], but first says which stores the command works on. The topology is the newest among the
+// reachable regions when they were opened.
+func withRegions(cmd *cobra.Command, cfg config.Config, output cli.Output, do func(*allregions.Regions, tier5.Topology) error) error {
+	return allregions.With(cmd.Context(), cfg, func(all *allregions.Regions) error {
 		cli.NameStore(cmd.ErrOrStderr(), output, all.Name())
-		return do(all, known)
+		return do(all, all.Topology)
 	})
 }
 
@@ -104,7 +106,7 @@ other steps of adding a region.`,
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = requireRealRegions(cfg, func(cmd *cobra.Command, _ []string) error {
 		var j regionsync.Joined
-		err := withRegions(cmd, *cfg, output, func(all app.Regions, _ tier5.Topology) (err error) {
+		err := withRegions(cmd, *cfg, output, func(all *allregions.Regions, _ tier5.Topology) (err error) {
 			add, stop := startProgress(cmd.ErrOrStderr(), "rows")
 			defer stop()
 			j, err = all.Join(cmd.Context(), add)
@@ -142,7 +144,7 @@ To remove a region that still runs, use likectl migrate, which first copies its 
 		if slices.Contains(cfg.RegionNames(), args[0]) {
 			return cli.Usagef("%s is still in regions; remove it from the configuration first; nothing was changed", args[0])
 		}
-		return withRegions(cmd, *cfg, cli.Table, func(all app.Regions, known tier5.Topology) error {
+		return withRegions(cmd, *cfg, cli.Table, func(all *allregions.Regions, known tier5.Topology) error {
 			err := all.Leave(cmd.Context(), args[0])
 			if err == nil {
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", known.Home, args[0])
@@ -168,14 +170,15 @@ It changes no count, is not mirrored, and is safe under traffic.`,
 		if cfg.Region == "" {
 			return cli.Usagef("name the region with --region, one of %v", cfg.RegionNames())
 		}
-		own, err := app.OpenRegion(cmd.Context(), *cfg, sides.WithLog)
+		own, err := installation.OpenStores(cmd.Context(), *cfg, sides.WithLog, nil)
 		if err != nil {
 			return err
 		}
-		cli.NameStore(cmd.ErrOrStderr(), cli.Table, fmt.Sprintf("%v, %v", own.Log, own.Databases[0]))
+		region := own.Region()
+		cli.NameStore(cmd.ErrOrStderr(), cli.Table, fmt.Sprintf("%v, %v", region.Log, region.Databases[0]))
 		add, stop := startProgress(cmd.ErrOrStderr(), "edges")
 		var edges int64
-		err = regionsync.Seed(cmd.Context(), own.Stores, func(n int) { edges += int64(n); add(n) })
+		err = regionsync.Seed(cmd.Context(), region, func(n int) { edges += int64(n); add(n) })
 		if stop(); err == nil {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "appended %s to the log of %s\n", cli.Count(edges, "edge"), cfg.Region)
 		}

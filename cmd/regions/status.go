@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/mirror"
@@ -43,13 +43,13 @@ func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, 
 	var flows []mirror.Flow
 	var all sync.WaitGroup
 	all.Go(func() { flows = cfg.Mesh().Probe(ctx, timeout) })
-	regions := make([]*app.Region, len(cfg.Regions))
+	regions := make([]*installation.Tier, len(cfg.Regions))
 	errs := make([]error, len(cfg.Regions))
 	for i, r := range cfg.Regions {
 		all.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			regions[i], errs[i] = app.OpenRegion(ctx, cfg.In(r), sides.Databases)
+			regions[i], errs[i] = installation.OpenStores(ctx, cfg.In(r), sides.Databases, nil)
 		})
 	}
 	all.Wait()
@@ -74,7 +74,7 @@ func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, 
 				var d tier5.Divergence
 				err := errors.Join(errs[a], errs[b])
 				if err == nil {
-					d, err = tier5.Diverge(ctx, regions[a].Stores, regions[b].Stores, sample, settle)
+					d, err = tier5.Diverge(ctx, regions[a].Region(), regions[b].Region(), sample, settle)
 				}
 
 				both := []string{cfg.Regions[a].Name, cfg.Regions[b].Name}
@@ -102,13 +102,13 @@ func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, 
 	return pairs
 }
 
-func homeOf(ctx context.Context, regions []*app.Region) string {
+func homeOf(ctx context.Context, regions []*installation.Tier) string {
 	var newest tier5.Topology
 	for _, r := range regions {
 		if r == nil {
 			continue
 		}
-		if t, _ := r.Topology(ctx); t.After(newest) { // ignore the error: comparing the counts will report it
+		if t, _ := r.Region().Topology(ctx); t.After(newest) { // ignore the error: comparing the counts will report it
 			newest = t
 		}
 	}

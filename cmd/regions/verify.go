@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/allregions"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
 	"likectl/tiers/tier5"
@@ -42,7 +42,7 @@ The exit code is 4 if differences remain.`,
 		if v.Grace < 0 {
 			return cli.Usagef("--grace is %v, want 0s or more", v.Grace)
 		}
-		return withRegions(cmd, *cfg, output, func(all app.Regions, known tier5.Topology) (err error) {
+		return withRegions(cmd, *cfg, output, func(all *allregions.Regions, known tier5.Topology) (err error) {
 			v.Regions = make([]*tier5.Stores, len(known.Regions))
 			for i, name := range known.Regions {
 				if v.Regions[i], err = all.Whole(cmd.Context(), name); err != nil {

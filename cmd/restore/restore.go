@@ -198,7 +198,7 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	}
 
 	// Open the store, and check that it accepts the backup.
-	tier, err := app.OpenStores(ctx, o.config, installation.Options{Create: true, Restore: true, KeepBacklog: true})
+	tier, err := installation.OpenTier(ctx, o.config, installation.Options{Create: true, Restore: true, KeepBacklog: true})
 	if err != nil {
 		return "", unchanged(ctx, err)
 	}
@@ -209,10 +209,10 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	}
 	resumes, err := target.Accepts(ctx, sum)
 	if err != nil {
-		return "", unchanged(ctx, fmt.Errorf("%s: %w", tier.Name, err))
+		return "", unchanged(ctx, fmt.Errorf("%s: %w", tier.Backend, err))
 	}
 	if o.dryRun {
-		return tier.Name, nil
+		return tier.Backend, nil
 	}
 
 	// Record the backup's rules before its rows.
@@ -237,9 +237,9 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	const partial = "holds only part of the backup and cannot be served yet; run the same command again to finish the restore"
 	switch err := target.Restore(ctx, file, sum, &p); {
 	case err != nil && ctx.Err() != nil:
-		return "", cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s %s", tier.Name, partial))
+		return "", cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s %s", tier.Backend, partial))
 	case err != nil:
-		return "", fmt.Errorf("%w; %s %s", err, tier.Name, partial)
+		return "", fmt.Errorf("%w; %s %s", err, tier.Backend, partial)
 	}
-	return tier.Name, tier.ClaimFolder(ctx)
+	return tier.Backend, tier.ClaimFolder(ctx)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 type options struct {
-	app.Target
+	installation.Target
 	selection   moderation.Retraction
 	users       []string
 	file, since string
@@ -59,7 +59,7 @@ It cannot be undone, so check with --dry-run first. If it is interrupted, run it
 		if err := o.complete(cmd); err != nil {
 			return cli.Unchanged(err)
 		}
-		return o.With(cmd.Context(), installation.Options{}, func(in *app.Service) error {
+		return o.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error {
 			cli.NameStore(cmd.ErrOrStderr(), o.output, in.Name)
 			return o.run(cmd.Context(), in, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		})

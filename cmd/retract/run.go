@@ -9,8 +9,8 @@ import (
 	"slices"
 	"sync"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/ids"
 	"likectl/pkg/moderation"
 	"likectl/pkg/progress"
@@ -28,7 +28,7 @@ type retractReport struct {
 	MergedInto map[string]string `json:"merged_into,omitempty"`
 }
 
-func (o *options) run(ctx context.Context, in *app.Service, out, errOut io.Writer) error {
+func (o *options) run(ctx context.Context, in *installation.Installation, out, errOut io.Writer) error {
 	if err := o.checkIDs(ctx, in); err != nil {
 		return cli.Unchanged(usage.Mark(err))
 	}
@@ -56,7 +56,7 @@ func (o *options) run(ctx context.Context, in *app.Service, out, errOut io.Write
 }
 
 // checkIDs finds a mistake in the flags before the first user is changed.
-func (o *options) checkIDs(ctx context.Context, in *app.Service) (err error) {
+func (o *options) checkIDs(ctx context.Context, in *installation.Installation) (err error) {
 	if o.file == "" && !o.selection.AllUsers {
 		_, err = in.IDs.Parse(ctx, ids.Users, ids.Fresh, o.users...)
 	}

@@ -115,7 +115,7 @@ func runServe(ctx context.Context, w io.Writer, o serveOptions) error {
 }
 
 func serveWithLog(ctx context.Context, w io.Writer, o serveOptions, log *slog.Logger) error {
-	server, err := app.Start(ctx, demo.Configure(o.Config), log, o.AdoptSecret)
+	server, err := app.Open(ctx, demo.Configure(o.Config), log, o.AdoptSecret)
 	if err != nil {
 		return o.ExplainRefusal(ctx, err)
 	}

@@ -96,7 +96,7 @@ func (d discard) discard(ctx context.Context) (n int, err error) {
 	// This command appends nothing, so the spool's size limits do not matter.
 	s, err := spool.Open(ctx, path, spool.Config{MaxEntries: math.MaxInt, MaxBytes: math.MaxInt64, Log: slog.New(slog.DiscardHandler)})
 	if errors.As(err, new(*datadir.LockedError)) {
-		if at := (app.Target{Config: d.cfg}); at.FindServer() {
+		if at := (installation.Target{Config: d.cfg}); at.FindServer() {
 			d.cfg, d.admin = at.Config, at.Admin
 			return d.discard(ctx)
 		}

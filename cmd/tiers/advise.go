@@ -16,6 +16,7 @@ import (
 	"likectl/benchmarks/capacity"
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/retry"
 	"likectl/pkg/scrape"
 	"likectl/tiers"
@@ -34,7 +35,7 @@ Run it at the peak of your load. During an outage it gives no advice, and exits 
 		Args:    cobra.NoArgs,
 	}
 	set := cmd.Flags()
-	var at app.Target
+	var at installation.Target
 	app.UseServer(cmd, &at)
 	window := set.Duration("window", 10*time.Second, "how long to watch, 100ms to 1h")
 	instances := set.Int("instances", 1, "number of API instances that share the load")
@@ -89,7 +90,7 @@ func observe(ctx context.Context, admin string, window time.Duration) (*capacity
 
 // hottest returns the write rate of the busiest item. It returns nil if the request fails, for example because
 // the server's secret is not available.
-func hottest(ctx context.Context, at app.Target) *float64 {
+func hottest(ctx context.Context, at installation.Target) *float64 {
 	switch items, err := at.Hot(ctx, 1); {
 	case err != nil:
 		return nil

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/scrape"
 )
@@ -24,7 +24,7 @@ type view struct {
 
 // addHot fetches the most written items into v.Hot, or sets v.HotError on failure. Unlike reading the metrics, this
 // request needs an admin token, so it fails without the secret in the data folder.
-func (v *view) addHot(ctx context.Context, at app.Target) {
+func (v *view) addHot(ctx context.Context, at installation.Target) {
 	var err error
 	if v.Hot, err = at.Hot(ctx, hotShown); err != nil {
 		v.HotError = err.Error()

@@ -64,7 +64,7 @@ func TestHotItemsOfARunningServer(t *testing.T) {
 	cfg := start(t)
 	likeMany(t, cfg, "77", 300)
 	likeMany(t, cfg, "9223372036854775807", 10)
-	o := topOptions{Target: app.Target{Admin: "http://" + cfg.AdminListen, Config: cfg}, Once: true, Interval: minInterval, Output: cli.JSON}
+	o := topOptions{Target: installation.Target{Admin: "http://" + cfg.AdminListen, Config: cfg}, Once: true, Interval: minInterval, Output: cli.JSON}
 	var out bytes.Buffer
 	require.NoError(t, runTop(t.Context(), &out, o))
 	var v view

@@ -15,6 +15,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
 	"likectl/pkg/scrape"
@@ -22,7 +23,7 @@ import (
 
 // topOptions are the parsed flags and arguments.
 type topOptions struct {
-	app.Target
+	installation.Target
 	Interval time.Duration
 	// Once makes the command exit after one interval.
 	Once   bool

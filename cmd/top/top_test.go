@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/ladder"
 	"likectl/pkg/telemetry"
 )
@@ -63,14 +63,14 @@ func watch(t *testing.T, n int, o topOptions) string {
 
 func TestATerminalIsRedrawnAndAPipeGetsLines(t *testing.T) {
 	s := serveMetrics(t)
-	screens := watch(t, 2, topOptions{Target: app.Target{Admin: s.URL}, Terminal: true, Output: cli.Table})
+	screens := watch(t, 2, topOptions{Target: installation.Target{Admin: s.URL}, Terminal: true, Output: cli.Table})
 	require.Equal(t, 2, strings.Count(screens, redraw))
 	require.Regexp(t, `queued +7 +operations waiting`, screens)
 	require.Regexp(t, `lag +0 +unapplied log records`, screens)
 	require.Regexp(t, `mode +2 +away: primary,redis\n`, screens)
 	require.Regexp(t, `spooled +5 +operations accepted`, screens)
 
-	lines := strings.Split(strings.TrimSpace(watch(t, 4, topOptions{Target: app.Target{Admin: s.URL}, Output: cli.Table})), "\n")
+	lines := strings.Split(strings.TrimSpace(watch(t, 4, topOptions{Target: installation.Target{Admin: s.URL}, Output: cli.Table})), "\n")
 	require.Len(t, lines, 4)
 	require.Contains(t, lines[0], "LIKES/S")
 	require.Regexp(t, `QUEUED +SPOOLED +LAG +MODE +AWAY$`, lines[0])
@@ -80,8 +80,8 @@ func TestATerminalIsRedrawnAndAPipeGetsLines(t *testing.T) {
 		require.Len(t, strings.Fields(strings.ReplaceAll(line, " ms", "")), 18)
 		require.NotContains(t, line, "\x1b")
 	}
-	require.Equal(t, 2, strings.Count(watch(t, 2, topOptions{Target: app.Target{Admin: s.URL}, Terminal: true, Output: cli.JSON}), `"queued":7`))
-	require.Contains(t, watch(t, 1, topOptions{Target: app.Target{Admin: s.URL}, Output: cli.JSON}), `"spooled":5`)
+	require.Equal(t, 2, strings.Count(watch(t, 2, topOptions{Target: installation.Target{Admin: s.URL}, Terminal: true, Output: cli.JSON}), `"queued":7`))
+	require.Contains(t, watch(t, 1, topOptions{Target: installation.Target{Admin: s.URL}, Output: cli.JSON}), `"spooled":5`)
 }
 
 func TestAServerThatGoesAwayIsShown(t *testing.T) {
@@ -95,9 +95,9 @@ func TestAServerThatGoesAwayIsShown(t *testing.T) {
 			}
 			s.Config.Handler.ServeHTTP(w, r)
 		}))
-		require.Contains(t, watch(t, 1, topOptions{Target: app.Target{Admin: down.URL}, Output: output}), "502")
+		require.Contains(t, watch(t, 1, topOptions{Target: installation.Target{Admin: down.URL}, Output: output}), "502")
 		down.Close()
-		err := runTop(t.Context(), io.Discard, topOptions{Target: app.Target{Admin: down.URL}, Interval: minInterval, Output: output})
+		err := runTop(t.Context(), io.Discard, topOptions{Target: installation.Target{Admin: down.URL}, Interval: minInterval, Output: output})
 		require.ErrorContains(t, err, "nothing to show")
 	}
 }
@@ -106,7 +106,7 @@ func TestAFullPipeEndsIt(t *testing.T) {
 	s := serveMetrics(t)
 	r, w := io.Pipe()
 	require.NoError(t, r.CloseWithError(errors.New("gone")))
-	err := runTop(t.Context(), w, topOptions{Target: app.Target{Admin: s.URL}, Interval: minInterval, Output: cli.Table})
+	err := runTop(t.Context(), w, topOptions{Target: installation.Target{Admin: s.URL}, Interval: minInterval, Output: cli.Table})
 	require.ErrorContains(t, err, "gone")
 }
 

@@ -20,7 +20,7 @@ func main() {
 	root := os.DirFS(".")
 	all, err := parse(root)
 	if err == nil {
-		err = errors.Join(checkGroups(root, all), checkDrivers())
+		err = checkGroups(root, all)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

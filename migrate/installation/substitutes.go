@@ -1,16 +1,15 @@
-package app
+package installation
 
 import (
 	"fmt"
 	"strings"
 
-	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 )
 
-// substitutes names the servers that a tier needs, and that this process replaces.
-func substitutes(cfg config.Config) (names []string) {
+// Substitutes names the servers that a tier needs, and that this process replaces.
+func Substitutes(cfg config.Config) (names []string) {
 	needs := cfg.Needs()
 	if needs.Cache && len(cfg.Redis.Addrs) == 0 {
 		names = append(names, "Redis")
@@ -27,13 +26,13 @@ func substitutes(cfg config.Config) (names []string) {
 	return names
 }
 
-// architecture says what a tier runs on. Its contract names the servers of production, which an embedded tier lacks.
-func architecture(t *installation.Tier) string {
+// Architecture says what the tier runs on. Its contract names the servers of production, which an embedded tier lacks.
+func (t *Tier) Architecture() string {
 	if t.Config.Postgres.DSN != "" {
 		return t.Service.Contract().Name
 	}
 	const database = "embedded SQLite"
-	names := substitutes(t.Config)
+	names := Substitutes(t.Config)
 	switch len(names) {
 	case 0:
 		return database
@@ -46,7 +45,7 @@ func architecture(t *installation.Tier) string {
 }
 
 func diagnoseSubstitutes(cfg config.Config) []doctor.Finding {
-	names := substitutes(cfg)
+	names := Substitutes(cfg)
 	if len(names) == 0 {
 		return nil
 	}

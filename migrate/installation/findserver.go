@@ -1,4 +1,4 @@
-package app
+package installation
 
 import (
 	"path/filepath"
@@ -30,9 +30,9 @@ func (at *Target) FindServer() bool {
 	return true
 }
 
-// preferServer calls [Target.FindServer], unless the command names a store that it can open beside that server and that
+// PreferServer calls [Target.FindServer], unless the command names a store that it can open beside that server and that
 // may be another one: a Postgres, or with --embedded an SQLite file that nobody has locked.
-func (at *Target) preferServer() {
+func (at *Target) PreferServer() {
 	cfg := at.Config
 	if cfg.Postgres.DSN != "" || len(cfg.Regions) > 0 && !cfg.Embedded {
 		return
