@@ -105,7 +105,7 @@ linters:
             - $gostd
             - github.com/google/uuid
             - likectl/pkg/likes
-        # Imports go one way: cmd -> migrate -> tiers -> pkg. testcontainers/structure checks the groups within pkg.
+        # Imports go one way: cmd -> migrate -> tiers -> pkg. testcontainers/tools/structure checks the groups within pkg.
         pkg:
           list-mode: lax
           files:
@@ -239,7 +239,7 @@ linters:
             - '!${config-path}/pkg/store/postgres/**'
             - '!${config-path}/testcontainers/**'
             - '!${config-path}/benchmarks/{baseline,oldstore,peers,tiers}/**'
-            - '!${config-path}/tiers/tiertest/**'
+            - '!${config-path}/testcontainers/suites/tiertest/**'
             - '!${config-path}/pkg/likectl/likepgx/**' # it passes the caller's pool on
           deny:
             - {pkg: github.com/jackc/pgx, desc: only pkg/store/postgres knows this driver}
@@ -351,7 +351,7 @@ linters:
       # Listening on a loopback port and running a local command in a test need no cancellation.
       - path: (_test\.go|^testcontainers/.*\.go)$
         linters: [noctx]
-      - path: ^pkg/bubbletest/
+      - path: ^testcontainers/support/bubbletest/
         linters: [forbidigo]
         text: synctest\.Test
       # In a bubble a sleep moves the virtual clock; `make lint` looks for sleeps in tests without one.

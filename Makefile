@@ -5,7 +5,7 @@ SHELL := /bin/bash
 # Without -trimpath every clone would compile the project anew.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # Expanded only where it is used: tools.sh needs bash 4, which macOS lacks.
-LINT = $(shell testcontainers/tools.sh --path golangci-lint)
+LINT = $(shell testcontainers/scripts/tools.sh --path golangci-lint)
 # A count, not a duration: at a deadline the fuzzing coordinator can report its own
 # "context deadline exceeded" as a failure without an input (golang/go#75804).
 # Inputs are made smaller by count too: else one that is merely new can take a minute.
@@ -18,7 +18,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 LIKECTL := bin/likectl
 SHARE = $(DESTDIR)$(PREFIX)/share
 # The packages everything else stands on: `quick` runs them under the race detector.
-CORE := $(foreach p,$(wildcard pkg/likes pkg/clock pkg/fold pkg/cursor pkg/batch pkg/memory),./$(p)/...)
+CORE := $(foreach p,$(wildcard pkg/likes pkg/clock pkg/fold pkg/cursor pkg/batch testcontainers/support/memory),./$(p)/...)
 
 .PHONY: help
 help: ## list the targets
@@ -66,21 +66,21 @@ run: build ## build and start the service
 .PHONY: quick
 quick: format-check ## formatting, vet and the short tests of all packages, without root or Docker
 	go vet ./...
-	go test -short -vet=off -p 4 $$(go list ./... | grep -v /migrate/e2etest)
+	go test -short -vet=off -p 4 $$(go list ./... | grep -v /testcontainers/e2e/migratetest)
 	@if [ "$$(go env CGO_ENABLED)" = 1 ]; then go test -short -vet=off -race $(CORE); else echo "race detector not run: it needs a C compiler"; fi
-	@if [ -x $(LINT) ]; then testcontainers/lint.sh; else echo "lint not run: make tools installs it"; fi
+	@if [ -x $(LINT) ]; then testcontainers/scripts/lint.sh; else echo "lint not run: make tools installs it"; fi
 
 .PHONY: test
 test: ## the quick tests, all tiers embedded and, with Docker, on real servers. PARTS="race lint" and SINCE=main choose from test-all
-	SINCE='$(SINCE)' testcontainers/test.sh $(if $(PARTS)$(SINCE),$(PARTS),--first)
+	SINCE='$(SINCE)' testcontainers/scripts/test.sh $(if $(PARTS)$(SINCE),$(PARTS),--first)
 
 .PHONY: test-all
 test-all: ## every check; installs what it needs (Debian, root, Go). PARTS="race lint" runs only those, SINCE=main what a change affects
-	SINCE='$(SINCE)' testcontainers/test.sh $(PARTS)
+	SINCE='$(SINCE)' testcontainers/scripts/test.sh $(PARTS)
 
 .PHONY: nightly
 nightly: ## the long and random runs; SHARD=name runs one of at most 30 minutes, SHARD=--list names them
-	testcontainers/nightly.sh $(SHARD)
+	testcontainers/scripts/nightly.sh $(SHARD)
 
 .PHONY: bench-peers
 bench-peers: ## tier 1 beside plain Postgres, Redis and PocketBase, 20 minutes; SHORT=1: 3 minutes, to see that it works
@@ -112,8 +112,8 @@ fuzz: ## run every fuzz target for FUZZ_INPUTS (10000) inputs at a time, for at 
 
 .PHONY: lint
 lint: linter format-check ## run golangci-lint with .golangci.yml, and check import groups
-	go run ./testcontainers/structure
-	testcontainers/lint.sh
+	go run ./testcontainers/tools/structure
+	testcontainers/scripts/lint.sh
 	@sleeping=$$(grep -lr --include='*_test.go' 'time\.Sleep(' . | xargs -r grep -L 'bubbletest\.Run('); \
 	[ -z "$$sleeping" ] || { echo "a test waits for a condition, and sleeps only in a bubble of virtual time:"; echo "$$sleeping"; exit 1; }
 
@@ -132,11 +132,11 @@ format-check:
 
 .PHONY: tools
 tools: ## install the pinned tools into the user's cache where they are missing
-	@testcontainers/tools.sh
+	@testcontainers/scripts/tools.sh
 
 .PHONY: linter
 linter:
-	@testcontainers/tools.sh golangci-lint >/dev/null
+	@testcontainers/scripts/tools.sh golangci-lint >/dev/null
 
 .PHONY: images
 images: ## install and start Docker, pull or build the images the tests use

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/retry"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestACommandAfterAnInterruptedRunStopsWhereItSays(t *testing.T) {

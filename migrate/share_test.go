@@ -12,15 +12,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // simEnd is a tier with a log, whose items have one edge each. Its fields are under the world's lock.

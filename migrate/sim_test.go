@@ -14,10 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // The simulation runs real nodes and a real control in virtual time, over a registry and hosts in

@@ -15,8 +15,8 @@ import (
 	"github.com/gocql/gocql"
 	"github.com/testcontainers/testcontainers-go"
 
-	"likectl/pkg/longtest"
-	"likectl/pkg/porttest"
+	"likectl/testcontainers/support/longtest"
+	"likectl/testcontainers/support/porttest"
 )
 
 const cassandraImage = "cassandra:5.0"

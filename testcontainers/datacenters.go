@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/testcontainers/testcontainers-go"
 
-	"likectl/pkg/porttest"
+	"likectl/testcontainers/support/porttest"
 )
 
 // StartDatacenters starts one Cassandra cluster with a node in each data centre. The nodes are on

@@ -11,7 +11,7 @@ import (
 
 	"github.com/moby/moby/client"
 
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // NeedsDocker skips a test under -short, or if no Docker engine answers. With CI set, a missing engine fails the test.

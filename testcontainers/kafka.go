@@ -13,7 +13,7 @@ import (
 	"github.com/segmentio/kafka-go"
 	"github.com/testcontainers/testcontainers-go"
 
-	"likectl/pkg/porttest"
+	"likectl/testcontainers/support/porttest"
 )
 
 const (

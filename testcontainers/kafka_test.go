@@ -7,8 +7,8 @@ import (
 	"github.com/segmentio/kafka-go"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestKafka_KillKeepsMessages(t *testing.T) {

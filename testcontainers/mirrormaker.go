@@ -8,7 +8,7 @@ import (
 
 	"github.com/testcontainers/testcontainers-go"
 
-	"likectl/pkg/porttest"
+	"likectl/testcontainers/support/porttest"
 )
 
 // RegionKafka returns the package's broker for the region of a number. That of region 0 is [SharedKafka].

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/testcontainers/testcontainers-go"
 
-	"likectl/pkg/porttest"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/porttest"
 )
 
 const postgresData = "/var/lib/postgresql/data"

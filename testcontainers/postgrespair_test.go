@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestPostgresPair_PromotionKeepsCommits(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 func clusterClient(t *testing.T, c *containers.RedisCluster) *redis.ClusterClient {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/testcontainers/testcontainers-go"
 
-	"likectl/pkg/porttest"
+	"likectl/testcontainers/support/porttest"
 )
 
 // reversedScript compiles a locale that sorts ASCII backwards, and runs Redis in it. The images have no locales to choose

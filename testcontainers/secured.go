@@ -25,7 +25,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/testcontainers/testcontainers-go"
 
-	"likectl/pkg/porttest"
+	"likectl/testcontainers/support/porttest"
 )
 
 // Certificate is self-signed, and valid for servers on 127.0.0.1 and for the client CN=likectl.

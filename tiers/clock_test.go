@@ -10,10 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // timeless is a store whose clock cannot be read.

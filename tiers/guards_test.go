@@ -13,11 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/telemetry"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // TestOneLateProbeAtTheStart: a backend that responded at startup may miss its first probe. One that never responded

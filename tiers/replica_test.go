@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestAPrimaryIsComparedOnlyAfterTheHandover(t *testing.T) {

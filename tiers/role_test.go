@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/standin"
+	"likectl/testcontainers/support/configtest"
 )
 
 func TestNoCountIsKeptAcrossAnotherTiersWrites(t *testing.T) {

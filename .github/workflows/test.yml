@@ -29,7 +29,7 @@ jobs:
         run: |
           case $GITHUB_EVENT_NAME in
             push | pull_request) shards='[""]' ;;
-            *) shards=$(testcontainers/nightly.sh --list | jq -Rnc '[inputs]') ;;
+            *) shards=$(testcontainers/scripts/nightly.sh --list | jq -Rnc '[inputs]') ;;
           esac
           echo "shards=$shards" >>"$GITHUB_OUTPUT"
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/result"
-	"likectl/pkg/bubbletest"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestAQuickSearchEndsOnTime(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/capacity"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
 )
 
 var updateCosts = flag.Bool("update", false, "write the results of BenchmarkCosts to benchmarks/capacity/costs.json")

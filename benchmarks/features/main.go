@@ -20,7 +20,7 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sync/errgroup"
 
-	"likectl/benchmarks/process"
+	"likectl/benchmarks/harness/process"
 	"likectl/pkg/retry"
 )
 

@@ -16,13 +16,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/bench"
-	"likectl/benchmarks/process"
+	"likectl/benchmarks/harness/process"
 	"likectl/benchmarks/workload"
 	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
-	"likectl/pkg/porttest"
 	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/porttest"
 )
 
 // edgesPerItem is the capacity model's assumption.

@@ -25,13 +25,13 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/postgres/globalcounts"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/configtest"
 )
 
 // BenchmarkSteps prints CPU times for benchmarks/capacity/fleet.go. Run it with -benchtime 1x -v.

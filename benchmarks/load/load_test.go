@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

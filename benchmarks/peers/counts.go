@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/process"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/process"
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/workload"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/process"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/process"
+	"likectl/benchmarks/harness/runner"
 )
 
 // likeFunc stores one like and returns the item's count.

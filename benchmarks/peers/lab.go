@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/process"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/process"
 )
 
 // lab holds the servers, programs and folder that all cases share.

@@ -20,8 +20,8 @@ import (
 	"regexp"
 	"time"
 
-	"likectl/benchmarks/process"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/process"
+	"likectl/benchmarks/harness/runner"
 )
 
 // options holds the parsed command line.

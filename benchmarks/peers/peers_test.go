@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/runner"
-	"likectl/pkg/longtest"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/runner"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

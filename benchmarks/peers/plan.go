@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/runner"
 )
 
 // Names of the measured systems, as they appear in the results.

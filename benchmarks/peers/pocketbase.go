@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/process"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/process"
+	"likectl/benchmarks/harness/runner"
 )
 
 // hotLikes is the number of likes on the item whose count is read from PocketBase. The item that likectl reads has a

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/runner"
 )
 
 // Report holds a run's results.

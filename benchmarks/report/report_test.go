@@ -20,7 +20,7 @@ import (
 
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 type get struct{}

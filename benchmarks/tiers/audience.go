@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/workload"
 	"likectl/pkg/ids"
 )

@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/load"
-	"likectl/benchmarks/runner"
 	"likectl/benchmarks/workload"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 // siteTiers omits tier 5, because each of its regions works like tier 4.

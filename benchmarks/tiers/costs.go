@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"likectl/benchmarks/capacity"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/workload"
 )
 

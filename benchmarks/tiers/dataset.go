@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/oldstore"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/oldstore"
 	"likectl/benchmarks/workload"
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/runner"
 	containers "likectl/testcontainers"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"likectl/benchmarks/capacity"
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/load"
-	"likectl/benchmarks/runner"
 	"likectl/pkg/config"
 	containers "likectl/testcontainers"
 )

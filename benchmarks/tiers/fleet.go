@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/benchmarks/bench"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 	"likectl/pkg/config"
 	"likectl/pkg/journal"
 	"likectl/pkg/lifecycle"

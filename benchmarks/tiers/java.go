@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 // warmJava puts Kafka and Cassandra under load before their first measurement, so that the JVM compiles their hot

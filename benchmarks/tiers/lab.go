@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"likectl/benchmarks/process"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/process"
+	"likectl/benchmarks/harness/runner"
 	"likectl/pkg/datadir"
 	"likectl/pkg/retry"
 )

@@ -17,8 +17,8 @@ import (
 	"regexp"
 	"time"
 
-	"likectl/benchmarks/process"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/process"
+	"likectl/benchmarks/harness/runner"
 )
 
 // options are the flags.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/load"
-	"likectl/benchmarks/runner"
-	"likectl/pkg/longtest"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // inContainer returns a program like the lab's whose `serve` runs in a container with limited memory and no swap.

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/workload"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/load"
-	"likectl/benchmarks/runner"
 )
 
 // The loads on the old store. All are visits.

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"likectl/benchmarks/oldstore"
+	"likectl/benchmarks/harness/oldstore"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"

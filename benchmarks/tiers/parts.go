@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 // part is a group of cases whose rounds are interleaved. It forms one section of the report.

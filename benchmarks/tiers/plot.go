@@ -13,7 +13,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 	"gonum.org/v1/plot/vg/vgimg"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 // The layout of the plot, which has a panel for each plotted figure.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 	"likectl/pkg/retry"
 )
 

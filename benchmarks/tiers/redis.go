@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/runner"
-	"likectl/pkg/porttest"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/runner"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/porttest"
 )
 
 // Keys of Sample.Extra, for each request. Commands include those of scripts.

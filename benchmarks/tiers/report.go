@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 // results is a report with the command that made it.

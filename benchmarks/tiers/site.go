@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 // site is a system that serves a simulated application with signed-in users. Its dataset is loaded with `likectl import`.

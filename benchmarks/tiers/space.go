@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 const space runner.Traffic = "space"

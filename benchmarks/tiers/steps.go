@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 // steps names the part that shows what each step up buys.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 // figure is one row of the summary.

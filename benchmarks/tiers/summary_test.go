@@ -10,9 +10,9 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/stretchr/testify/require"
 
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/load"
-	"likectl/benchmarks/runner"
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestTheStepsHaveATableAndAPlot(t *testing.T) {

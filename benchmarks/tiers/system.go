@@ -12,12 +12,12 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/process"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/process"
+	"likectl/benchmarks/harness/runner"
 	"likectl/pkg/datadir"
-	"likectl/pkg/porttest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/porttest"
 )
 
 // system is one installation of a tier, and the [runner.Stage] on which its cases run. It has its own Postgres

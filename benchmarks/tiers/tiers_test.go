@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/capacity"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/workload"
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func testOptions(only string) options {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/workload"
 )
 

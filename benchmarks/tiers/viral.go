@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/load"
-	"likectl/benchmarks/runner"
 )
 
 // viralLikes adds an item, and measures until every user who can see it has liked it.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/load"
-	"likectl/benchmarks/runner"
 	"likectl/benchmarks/workload"
 	"likectl/pkg/auth"
 )

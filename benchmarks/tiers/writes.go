@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/runner"
 )
 
 // batch is a load with pageSize likes in each request.

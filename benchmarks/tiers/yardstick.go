@@ -11,9 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"likectl/benchmarks/baseline"
-	"likectl/benchmarks/process"
-	"likectl/benchmarks/runner"
+	"likectl/benchmarks/harness/baseline"
+	"likectl/benchmarks/harness/process"
+	"likectl/benchmarks/harness/runner"
 	"likectl/pkg/datadir"
 )
 

@@ -11,7 +11,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
+	"likectl/testcontainers/support/logtest"
 )
 
 // A server resumes an interrupted erasure, can be stopped during it, and logs only the user's hash.

@@ -21,8 +21,8 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/longtest"
 )
 
 // caller calls a server as a user, as the "backend", or as nobody.

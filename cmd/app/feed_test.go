@@ -22,7 +22,6 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
@@ -30,6 +29,7 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 // statementLog is a proxy for Postgres that keeps the Bind message of each statement.

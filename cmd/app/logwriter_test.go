@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/config"
-	"likectl/pkg/logtest"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/logtest"
 )
 
 func TestAStalledOutputDoesNotBlockTheLog(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestMergesKeepTheRules(t *testing.T) {

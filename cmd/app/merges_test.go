@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/logtest"
 )
 
 // TestMergeWaitsForTheLog: likes that are still in the log go to the merge target, even if the command was

@@ -21,8 +21,8 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/porttest"
 	"likectl/pkg/reconcile"
+	"likectl/testcontainers/support/porttest"
 )
 
 // TestTheMetricsAreThoseOfTheReadme: the exported and the documented metrics are the same.

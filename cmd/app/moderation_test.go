@@ -21,13 +21,13 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/moderation"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestModerationAndNotifications(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/ingest"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/longtest"
 )
 
 // writers drives every kind of writer of one service.

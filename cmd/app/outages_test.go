@@ -19,7 +19,6 @@ import (
 	"likectl/cmd/app"
 	"likectl/migrate/installation"
 	"likectl/pkg/auth"
-	"likectl/pkg/childtest"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/doctor"
@@ -27,6 +26,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/childtest"
 )
 
 // patient returns a configuration of a tier for a busy machine. Backends that it does not name run

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 // A second server reads, since the first would answer from memory even if it had stored no id.

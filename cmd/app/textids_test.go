@@ -20,11 +20,11 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
-	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // setups are the embedded tiers, and tier 1 on Postgres.

@@ -19,9 +19,9 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/porttest"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/porttest"
 )
 
 // TestTierThreeInOneProcess: a like is counted through the log, appears among the hot items, and survives a restart.

@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
 )
 
 // serveBehind starts an API instance that reaches real backends through the network, and an aggregator that does not.

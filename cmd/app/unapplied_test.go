@@ -12,8 +12,8 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
 	"likectl/pkg/spool"
+	"likectl/testcontainers/support/logtest"
 )
 
 func embeddedAt(tier int, data string) config.Config {

@@ -17,13 +17,13 @@ import (
 	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 // ownSQL is an application's connection to a server's database.

@@ -25,12 +25,12 @@ import (
 	"likectl/cmd/export"
 	"likectl/cmd/imports"
 	"likectl/pkg/datadir"
-	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

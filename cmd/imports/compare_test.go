@@ -22,7 +22,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
 )
 
 // withService opens a data folder with the settings votes.

@@ -23,7 +23,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
+	"likectl/testcontainers/support/memory"
 )
 
 // executeImport runs the command and returns what it printed and its exit code.

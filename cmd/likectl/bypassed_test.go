@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
 )
 
 func TestAReturnFromTier1EndsWhatIsCached(t *testing.T) {

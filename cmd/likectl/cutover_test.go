@@ -17,10 +17,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/longtest"
 )
 
 // version is a version of the application in docs/cutover.md.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/logtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/logtest"
 )
 
 func TestAnUnwatchedRestartKeepsWaitingWebhooks(t *testing.T) {

@@ -18,11 +18,11 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
-	"likectl/pkg/longtest"
 	"likectl/pkg/spool"
 	"likectl/pkg/store/kafka/standin"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/logtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // folderMove is a migration of a data folder that is in a state.

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/backup"
-	"likectl/pkg/childtest"
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/childtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func (s *service) path(name string) string { return filepath.Join(s.dir, s.data, name) }

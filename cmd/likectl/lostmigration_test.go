@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
 )
 
 func failoverLosesAMigration(t *testing.T, broker string) {

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/erase"
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestAnAuthorizerIsRemovedAsAdvised(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // follow runs the commands under a heading of docs/backup.md.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
 )
 
 // anotherInstance returns a stopped instance with the service's secret, and a data folder of its own.

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/erase"
-	"likectl/pkg/logtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/logtest"
 )
 
 // onPostgres returns a stopped service with a database of its own, and its configuration. With a broker, it is at tier 3.

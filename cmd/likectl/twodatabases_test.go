@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 // TestOneOfTwoDatabasesIsRestored to a time before partitions were added. The other one must count nothing twice.

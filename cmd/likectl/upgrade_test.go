@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/longtest"
 )
 
 // deployment is two instances on Postgres behind a load balancer, as docs/production.md sets them up.

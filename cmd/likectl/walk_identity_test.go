@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // TestWalkWithWrongStores walks on real servers, with an SQLite store in the data folder and a Redis that refuses logins.

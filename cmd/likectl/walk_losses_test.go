@@ -11,8 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 // TestWalkWithLosses walks on a real Postgres that loses commits, while Redis keeps what it has cached of them.

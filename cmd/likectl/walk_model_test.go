@@ -11,8 +11,8 @@ import (
 
 	"likectl/pkg/client"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/memory"
 )
 
 type edge struct{ user, item, counter string }

@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/logtest"
-	"likectl/pkg/porttest"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/logtest"
+	"likectl/testcontainers/support/porttest"
 )
 
 const walkConfig = walkBackends + walkPolicy + `

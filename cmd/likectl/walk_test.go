@@ -20,8 +20,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 // TestWalk runs commands in a seeded random order, each after some traffic, on a server that is

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
 )
 
 func init() { addSteps((*walk).crashDuringViews) }

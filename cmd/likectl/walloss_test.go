@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestALostWALIsRefusedUntilTheLossIsAccepted(t *testing.T) {

@@ -31,10 +31,10 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/configtest"
 )
 
 func TestMain(m *testing.M) {

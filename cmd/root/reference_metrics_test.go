@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/porttest"
 	"likectl/pkg/telemetry"
+	"likectl/testcontainers/support/porttest"
 )
 
 var (

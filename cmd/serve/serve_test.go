@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/longtest"
-	"likectl/pkg/porttest"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
+	"likectl/testcontainers/support/porttest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/pkg/porttest"
+	"likectl/testcontainers/support/porttest"
 )
 
 // start runs a whole embedded server until the test ends.

@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/rules"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
 )
 
 // hugeRegisters claim to have a quadrillion edges, and end after 100 pages.

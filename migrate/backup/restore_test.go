@@ -16,15 +16,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/backup"
-	"likectl/migrate/internal/sampletest"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
+	"likectl/testcontainers/support/sampletest"
 )
 
 // deployment returns the configuration of a new one with two databases.

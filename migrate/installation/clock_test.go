@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/installation"
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestAStartWithAWrongClockKeepsEventIDs(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/suites/storetest"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )

@@ -18,12 +18,12 @@ import (
 	"likectl/pkg/erase"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
-	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers/tier5"
 )
 

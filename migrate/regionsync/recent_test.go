@@ -11,10 +11,10 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers/tier5"
 )
 

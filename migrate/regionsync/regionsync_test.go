@@ -17,9 +17,9 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
 	"likectl/tiers/tier5"
 )
 

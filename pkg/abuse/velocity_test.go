@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // model is an independent implementation of the velocity limits. For each key it stores when the full allowance is

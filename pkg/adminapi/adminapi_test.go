@@ -20,9 +20,9 @@ import (
 	"likectl/pkg/adminapi"
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/memory"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

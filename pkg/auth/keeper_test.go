@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/logtest"
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/logtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // hammer verifies tokens in the background until the test ends.

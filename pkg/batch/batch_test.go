@@ -13,8 +13,8 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/pkg/batch"
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/batch"
-	"likectl/pkg/bubbletest"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestGather(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/configtest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

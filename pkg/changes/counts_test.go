@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/feedtest"
 )
 
 func TestAnEdgeDeletedByHandIsNoErasure(t *testing.T) {

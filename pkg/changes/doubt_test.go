@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestADoubtKeepsTheChangesAndTheirIDs(t *testing.T) {

@@ -10,14 +10,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/feedtest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/feedtest"
 )
 
 // receiver returns a webhook that accepts up to two changes at once, and a function that waits for an accepted message.

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
+	"likectl/testcontainers/support/feedtest"
+	"likectl/testcontainers/support/logtest"
 )
 
 func TestAJobLogsItsRecoveryWhileItRuns(t *testing.T) {

@@ -8,13 +8,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/feedtest"
 )
 
 func TestCursorsExpireWhenAnotherDatabaseRollsBack(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/feedtest"
 )
 
 func TestAStandbyRegionKeepsTheLatestChangesToSend(t *testing.T) {

@@ -11,15 +11,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/feedtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // watchedPages counts the pages that are read, and the most that one transaction deletes.

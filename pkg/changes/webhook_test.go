@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/feedtest"
 )
 
 type message struct {

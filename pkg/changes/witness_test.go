@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestAnUnwatchedRestartNeedsAWitness(t *testing.T) {

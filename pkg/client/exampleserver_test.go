@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/version"
+	"likectl/testcontainers/support/memory"
 )
 
 // exampleServer is the API over a service in memory, and a token of a user.

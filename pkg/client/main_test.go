@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/client"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/version"
+	"likectl/testcontainers/support/memory"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

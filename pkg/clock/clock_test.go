@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestNowNeverRepeatsOrFallsOverGoroutines(t *testing.T) {

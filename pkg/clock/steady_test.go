@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/clock"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 type notes map[string]string

@@ -14,8 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/childtest"
 	"likectl/pkg/datadir"
+	"likectl/testcontainers/support/childtest"
 )
 
 func TestMain(m *testing.M) {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/datadir"
-	"likectl/pkg/longtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // This is not parallel, because it changes the user of the process.

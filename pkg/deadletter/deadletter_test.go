@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
 )
 
 const topic = "like-events"

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/configtest"
 )
 
 // withLog returns a configuration of tier 3 whose topics are not there yet.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/memory"
 )
 
 // slowCopies names the user until a time.

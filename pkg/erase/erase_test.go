@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 	_ "modernc.org/sqlite"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 const user = likes.UserID(7)

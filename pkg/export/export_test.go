@@ -20,9 +20,9 @@ import (
 	"likectl/pkg/export"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
+	"likectl/testcontainers/support/memory"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/followed"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/feedtest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

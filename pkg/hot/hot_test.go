@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/hot"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func key(id int64) store.Key {

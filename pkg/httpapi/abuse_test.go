@@ -18,10 +18,10 @@ import (
 
 	"likectl/pkg/abuse"
 	"likectl/pkg/auth"
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
 	"likectl/pkg/outside"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func perMinute(n int) []limit.Limit { return []limit.Limit{{Max: n, Window: time.Minute}} }

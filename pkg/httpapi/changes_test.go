@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/top"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // someActivity has one change, ranks the items 1 to 3, and says that user B likes everything.

@@ -16,7 +16,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
+	"likectl/testcontainers/support/memory"
 )
 
 func zipping(tb testing.TB) *fixture {

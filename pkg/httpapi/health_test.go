@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // ask calls a path of the health checks.

@@ -18,9 +18,9 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
 	pages "likectl/pkg/listing"
-	"likectl/pkg/memory"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/memory"
 )
 
 // ticking has counts that change with every read, and counts the items that were read.

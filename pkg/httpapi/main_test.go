@@ -19,9 +19,9 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/version"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/memory"
 )
 
 func TestMain(m *testing.M) {

@@ -28,7 +28,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
+	"likectl/testcontainers/support/memory"
 )
 
 // spec is the document as a validator reads it, and stricter: an answer must not

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func limiter(tb testing.TB, name string, n int) *limit.Limiter {

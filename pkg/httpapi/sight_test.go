@@ -13,13 +13,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/bubbletest"
 )
 
-// tiers/tiertest tests visibility on every engine. These tests cover store failures, rate limits, and which calls
+// testcontainers/suites/tiertest tests visibility on every engine. These tests cover store failures, rate limits, and which calls
 // reach the service.
 
 // seeing lists every route that checks visibility, with a user token.

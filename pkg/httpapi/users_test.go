@@ -12,7 +12,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
+	"likectl/testcontainers/support/memory"
 )
 
 // broken fails every call, by an error or a panic in a function that has the id.

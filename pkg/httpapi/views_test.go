@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 const withEvent1 = `,"event_id":"` + event1 + `"`

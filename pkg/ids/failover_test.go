@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlite"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // primary is the database that currently takes a service's writes.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // askedKeys is an empty dictionary that records its lookups.

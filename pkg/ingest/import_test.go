@@ -15,9 +15,9 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/memory"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -11,12 +11,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/memory"
 )
 
 // slowStore needs 40 ms for each row, and cancels a call after 3 s.

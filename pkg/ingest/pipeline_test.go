@@ -10,10 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // slowCatalog takes n seconds to resolve the id "n", and refuses to write item 5.

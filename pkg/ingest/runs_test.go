@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
+	"likectl/testcontainers/support/memory"
 )
 
 func inRuns(n int) func(*Config) { return func(c *Config) { c.Run = n } }

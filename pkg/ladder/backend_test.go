@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/internal/nodes"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 var (

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/logtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/lifecycle"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestAJobLogsItsFirstFailureAndItsRecovery(t *testing.T) {

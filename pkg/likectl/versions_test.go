@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/client"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func post(id int) Item { return Item{Type: "post", ID: strconv.Itoa(id)} }

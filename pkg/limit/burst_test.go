@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestBurstBoundsTheFirstWindow(t *testing.T) {

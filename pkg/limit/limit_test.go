@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // store is a fake shared store. It hangs, fails, or allows the call with 42 remaining.

@@ -10,12 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/mirror"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/configtest"
 )
 
 // background runs work until the test ends.

@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/moderation"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/feedtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func storesOf(r feedtest.Rig) moderation.Stores {

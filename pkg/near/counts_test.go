@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // watched is a cache with the log that it polls.

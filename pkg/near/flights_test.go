@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 type answers = []near.Answer[int]

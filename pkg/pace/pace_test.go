@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/pace"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestWorkTakesAsLongAsItsRateSays(t *testing.T) {

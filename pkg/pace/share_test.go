@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/pace"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // work returns how long steps of 10 ms take with their rests.

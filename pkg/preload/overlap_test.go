@@ -10,14 +10,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/coalesce"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/memory"
 )
 
 // coldDatabase takes a second for the blocks of the users up to slowUsers.

@@ -16,11 +16,11 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/memory"
 )
 
 // catalog has every text id and item, and caches counts as the tiers do.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/probe"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 var errDisk = likes.Errorf(likes.ErrUnavailable, "the disk is full")

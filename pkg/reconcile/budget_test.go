@@ -12,12 +12,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/logtest"
 )
 
 // metered is a store and a cache that count their work. Its counters are right.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // A large has this many counters, stripes and likes. A page of any of them takes it a second.

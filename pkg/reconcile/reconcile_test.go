@@ -19,13 +19,13 @@ import (
 	"go.uber.org/goleak"
 	_ "modernc.org/sqlite"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestMain(m *testing.M) {

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/logtest"
 )
 
 // soon is a schedule whose passes come as fast as a test can wait for them.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestDo(t *testing.T) {

@@ -13,13 +13,13 @@ import (
 
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // Moves under real aggregators are tested in tiers/internal/logtier and tiers/tier4.

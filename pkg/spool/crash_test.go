@@ -15,10 +15,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/childtest"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/spool"
+	"likectl/testcontainers/support/childtest"
+	"likectl/testcontainers/support/memory"
 )
 
 var roles = map[string]func(args []string) error{

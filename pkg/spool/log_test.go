@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
 	"likectl/pkg/spool"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/logtest"
 )
 
 func TestAFullSpoolSaysSoOnceAMinute(t *testing.T) {

@@ -16,11 +16,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/childtest"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/spool"
+	"likectl/testcontainers/support/childtest"
+	"likectl/testcontainers/support/memory"
 )
 
 func TestMain(m *testing.M) {

@@ -51,7 +51,7 @@ func TestEveryMetricOfARuleExists(t *testing.T) {
 }
 
 // TestEveryAlertHelps: it says what happened, what that means for the likes and what to
-// run, and is tested to fire and not to fire (testcontainers/alerts.sh runs these).
+// run, and is tested to fire and not to fire (testcontainers/scripts/alerts.sh runs these).
 func TestEveryAlertHelps(t *testing.T) {
 	tests, err := os.ReadFile(alerts + "likectl.rules.test.yml")
 	require.NoError(t, err)

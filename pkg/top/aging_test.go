@@ -9,15 +9,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/clock"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/feedtest"
 )
 
 // aging runs the lists in virtual time, with a clock that can be set.

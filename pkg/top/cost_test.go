@@ -9,14 +9,14 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/top"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/feedtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // Postgres counts the rows, so this also notices a bad plan.

@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/top"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/feedtest"
 )
 
 // refusals receives the log lines about a fill that cannot finish.

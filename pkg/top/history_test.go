@@ -9,12 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
+	"likectl/testcontainers/support/feedtest"
 )
 
 // requireHistory expects 0 for the days that want lacks.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/top"
+	"likectl/testcontainers/support/feedtest"
 )
 
 func TestTheListsFollowAChangeOfStartingTotals(t *testing.T) {

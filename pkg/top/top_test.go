@@ -15,11 +15,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/outbox"
@@ -27,6 +24,9 @@ import (
 	"likectl/pkg/top"
 	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/feedtest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

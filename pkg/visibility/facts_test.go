@@ -13,11 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // database is the reference model with rows and a journal, in virtual time.

@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/memory"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -11,11 +11,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/logtest"
 )
 
 // lister is a source that says what is restricted.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
-	"likectl/pkg/memory"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/memory"
 )
 
 // fleet is guards with one database and a shared cache, whose entries never expire.

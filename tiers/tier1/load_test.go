@@ -14,13 +14,13 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 	"likectl/tiers/tier1"
-	"likectl/tiers/tiertest"
 )
 
 // Likes a second of [TestAHotItemDoesNotSlowColdOnes], a fifth of the case's: the load

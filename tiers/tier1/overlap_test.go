@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -21,6 +20,7 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/bubbletest"
 	"likectl/tiers"
 	"likectl/tiers/tier1"
 )

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // TestOverload has server and database together on half a processor.

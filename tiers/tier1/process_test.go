@@ -17,10 +17,10 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
-	"likectl/tiers/tiertest"
 )
 
 // These tests run the real binary.

@@ -15,7 +15,7 @@ import (
 
 	"likectl/pkg/auth"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
 )
 
 // A server whose store answers reads and takes no writes says so, and says when it

@@ -23,8 +23,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/longtest"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // The attack: many concurrent clients, each of whom sends its headers byte by byte and comes back when it is thrown

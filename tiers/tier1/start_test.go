@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
 )
 
 // TestInstancesThatDoNotFitAreRefused starts instances that would do harm beside

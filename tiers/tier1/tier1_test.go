@@ -16,17 +16,17 @@ import (
 	"likectl/pkg/batch"
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/pages"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/storetest"
 	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 	"likectl/tiers/tier1"
-	"likectl/tiers/tiertest"
 )
 
 func TestMain(m *testing.M) {

@@ -15,9 +15,9 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // These tests watch the system calls of the process that keeps the data: between

@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
 )
 
 // applier is a service, or the write path of tier 1.

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/tier2"
 )
 

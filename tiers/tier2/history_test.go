@@ -8,7 +8,7 @@ import (
 
 	"likectl/pkg/batch"
 	"likectl/pkg/likes"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/tier2"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 )
 
 // bound is Redis's maximum staleness. The contract's bound adds the in-process cache TTL.

@@ -18,10 +18,10 @@ import (
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/standin"
 	"likectl/pkg/version"
+	"likectl/testcontainers/support/configtest"
 	"likectl/tiers"
 	"likectl/tiers/tier2"
 )

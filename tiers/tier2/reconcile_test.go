@@ -13,12 +13,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // TestReconcileInALoop silently corrupts counters in the database and the cache, under traffic and continuous

@@ -16,11 +16,11 @@ import (
 	"likectl/pkg/listing"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/simtest"
 	"likectl/tiers/tier2"
-	"likectl/tiers/tiertest"
 )
 
 // switchable is a guard that the test turns.

@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers"
-	"likectl/tiers/simtest"
 	"likectl/tiers/tier2"
 )
 

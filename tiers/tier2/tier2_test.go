@@ -23,15 +23,15 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/configtest"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers"
-	"likectl/tiers/simtest"
 	"likectl/tiers/tier2"
-	"likectl/tiers/tiertest"
 )
 
 func TestMain(m *testing.M) {

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 )
 
 // Runs with "bursts" test the values in the log of changed counts. Their faults are:

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/tier2"
 )
 

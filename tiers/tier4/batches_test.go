@@ -14,10 +14,10 @@ import (
 	"likectl/benchmarks/capacity"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 )
 

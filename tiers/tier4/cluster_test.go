@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store/cassandra"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // The certificates have a DNS name and no address, and two of the nodes are only discovered.

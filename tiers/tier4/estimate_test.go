@@ -8,11 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestFillingLikersByTimeIsEstimatedAndRefused(t *testing.T) {

@@ -16,14 +16,14 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/recount"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 )
 

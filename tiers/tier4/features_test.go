@@ -15,13 +15,13 @@ import (
 
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/tiertest"
 )
 
 func post(id int) likes.Item { return likes.Item{Type: 1, ID: likes.ItemID(id)} }

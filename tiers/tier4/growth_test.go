@@ -17,7 +17,6 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
@@ -26,6 +25,7 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 	"likectl/tiers/internal/logtier"
 )

@@ -13,10 +13,10 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 )
 

@@ -21,13 +21,13 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/configtest"
 	"likectl/tiers"
-	"likectl/tiers/tiertest"
 )
 
 func TestMain(m *testing.M) {

@@ -12,12 +12,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 )
 

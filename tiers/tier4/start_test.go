@@ -12,10 +12,10 @@ import (
 
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 )
 

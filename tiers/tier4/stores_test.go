@@ -17,11 +17,11 @@ import (
 	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
-	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/configtest"
 )
 
 // The tests of the stores are here, where their servers are running anyway.

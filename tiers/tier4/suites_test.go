@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"likectl/pkg/config"
-	"likectl/pkg/longtest"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // The suites, on a real Cassandra, Kafka, Redis Cluster and two Postgres databases.

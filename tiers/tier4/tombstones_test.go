@@ -11,11 +11,11 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
-	"likectl/pkg/longtest"
 	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 )
 

@@ -17,7 +17,6 @@ import (
 	"likectl/pkg/client"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/kafka"
@@ -25,9 +24,10 @@ import (
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlstore"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
-	"likectl/tiers/tiertest"
 )
 
 // federation is regions on real servers. Each has a Kafka, a Redis and a real likectl of its own; they

@@ -21,11 +21,11 @@ import (
 
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/longtest"
 )
 
 // randomEvents returns likes, saves, reactions and their removals out of order, with ties and repeats, and

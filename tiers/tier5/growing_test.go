@@ -16,10 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/longtest"
 )
 
 // growing is two regions under traffic, with text ids, change feeds and top lists.

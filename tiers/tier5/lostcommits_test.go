@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/longtest"
 )
 
 // A region's standby is promoted without the last commits, and its aggregator is killed during the recount.

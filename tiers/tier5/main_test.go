@@ -17,9 +17,9 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/fleet"
 	"likectl/tiers"
-	"likectl/tiers/tiertest"
 )
 
 func TestMain(m *testing.M) {

@@ -12,12 +12,12 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/postgres/globalcounts"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/sketches"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/configtest"
 )
 
 func TestGlobalStores(t *testing.T) {

@@ -19,12 +19,12 @@ import (
 
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/longtest"
 )
 
 // Items and users of the story below; the suites have others.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"likectl/benchmarks/process"
+	"likectl/benchmarks/harness/process"
 )
 
 type likeRequest struct {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestAStoreThatHangsIsNotWaitedForLongerThanAStopMayTake(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // inMemory is one checkpoint.

@@ -16,7 +16,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/journal"
@@ -27,6 +26,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // server is one copy of a database, in virtual time.

@@ -3,7 +3,7 @@ package widget
 
 import _ "embed" // for the go:embed directive below
 
-// Script is web/main.ts, bundled by testcontainers/browser.sh build.
+// Script is web/main.ts, bundled by testcontainers/scripts/browser.sh build.
 //
 //go:embed web/main.js
 var Script []byte

@@ -17,11 +17,11 @@ import (
 	_ "github.com/mattn/go-sqlite3"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/childtest"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likectl"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/likesqlite"
+	"likectl/testcontainers/support/childtest"
 )
 
 func TestMain(m *testing.M) {

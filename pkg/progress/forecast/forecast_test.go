@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/progress/forecast"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 const page = 2000

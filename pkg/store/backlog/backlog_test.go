@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestRecords(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
 )
 
 var start = time.Date(2025, 6, 1, 12, 0, 0, 0, time.UTC)

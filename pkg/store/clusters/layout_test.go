@@ -14,14 +14,14 @@ import (
 	"likectl/pkg/journal"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // spreading is three databases, and a model of their items and text ids.

@@ -14,14 +14,14 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/storetest"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func TestMain(m *testing.M) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
 )
 
 func TestTransfer(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/configtest"
 )
 
 // event is as large as those of the service.

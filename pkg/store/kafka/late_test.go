@@ -10,9 +10,9 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/configtest"
 )
 
 // TestAnInstanceStartsWithoutKafka: the topic is found, and made, when Kafka is there.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/retry"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // busyFor returns a broker on which partition 0 gets a record for every fetch, until the given time has passed.

@@ -11,8 +11,8 @@ import (
 
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
-	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
 )
 
 func TestLog(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/porttest"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/support/fleet"
+	"likectl/testcontainers/support/porttest"
 )
 
 func TestTheAdvisedGrantLetsTheSchemaBeCreated(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/logtest"
 )
 
 func TestBackgroundWork(t *testing.T) {

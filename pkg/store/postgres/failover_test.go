@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 // openPair starts a primary with a synchronous standby and a store over both.

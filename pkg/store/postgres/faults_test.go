@@ -14,10 +14,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 func like(user, id int64) store.Write {

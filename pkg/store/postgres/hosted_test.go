@@ -11,12 +11,12 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
-	"likectl/pkg/memory"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/longtest"
+	"likectl/testcontainers/support/memory"
 )
 
 // text runs a query the way an application behind a pooler would, and returns its one value.

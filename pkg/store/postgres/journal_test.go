@@ -10,9 +10,9 @@ import (
 
 	"likectl/pkg/journal"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
-	"likectl/testcontainers/fleet"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/fleet"
 )
 
 func TestJournal(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/logtest"
 )
 
 // TestADatabaseThatIsAwayIsOpenedLate: the startup checks run once the database is back. Nothing is read or written

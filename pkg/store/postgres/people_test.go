@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
 )
 
 // TestPeople uses two instances on one database. No deadlock may occur, even one that a retry would hide.

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
 )
 
 func TestMain(m *testing.M) {

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/logtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
@@ -19,6 +18,7 @@ import (
 	"likectl/pkg/store/readahead"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/logtest"
 )
 
 // The edges of a scanned store need three sorts of severalSorts bytes, or one of oneSort.

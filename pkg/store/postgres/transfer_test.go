@@ -3,8 +3,8 @@ package postgres_test
 import (
 	"testing"
 
-	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/storetest"
 )
 
 func TestTransfer(t *testing.T) {

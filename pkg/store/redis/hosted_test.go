@@ -14,10 +14,10 @@ import (
 
 	"likectl/pkg/limit"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/limits"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/configtest"
 )
 
 func openHosted(t *testing.T, c redis.Config) *redis.Store {

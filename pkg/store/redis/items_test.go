@@ -7,11 +7,11 @@ import (
 	"pgregory.net/rapid"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/standin"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/longtest"
 )
 
 func fourCounters(id int) (keys []store.CellKey) {

@@ -12,14 +12,14 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/configtest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
-// Case names a row of tiers/tiertest/testdata/cases.tsv that the test shows to hold.
+// Case names a row of testcontainers/suites/tiertest/testdata/cases.tsv that the test shows to hold.
 func Case(t *testing.T, number int) { t.Logf("case %d", number) }
 
 // cells is a store with the shortcuts of tests.

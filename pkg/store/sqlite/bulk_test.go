@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"likectl/pkg/memory"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/memory"
 )
 
 func TestBulk(t *testing.T) {

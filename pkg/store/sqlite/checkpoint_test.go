@@ -15,11 +15,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"likectl/pkg/bubbletest"
-	"likectl/pkg/childtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/childtest"
 )
 
 // childTrickle prints its process id, and then commits batches too slowly to fill the WAL soon.

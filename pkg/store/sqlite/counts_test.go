@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
 )
 
 func TestCountsAndRegisters(t *testing.T) {

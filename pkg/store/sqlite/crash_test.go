@@ -12,10 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/childtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
+	"likectl/testcontainers/support/childtest"
 )
 
 var roles = map[string]func(args []string) error{"commit": childCommit, "rlimit": childLimit, "tmpfs": childTmpfs, "trickle": childTrickle}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/childtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
+	"likectl/testcontainers/support/childtest"
 )
 
 // childLimit fills a "disk" whose files may not grow.

@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/pages"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/longtest"
 )
 
 const (

@@ -3,7 +3,7 @@ package sqlite_test
 import (
 	"testing"
 
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
 )
 
 func TestJournal(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/pages"
 	"likectl/pkg/store/tables"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 func TestARepeatedPageReadsNoRow(t *testing.T) {

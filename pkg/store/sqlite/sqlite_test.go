@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/childtest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/childtest"
 )
 
 func TestMain(m *testing.M) {

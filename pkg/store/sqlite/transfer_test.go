@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
 )
 
 func TestTransfer(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
 )
 
 // service is one database with one partition.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/longtest"
 )
 
 func (s *service) Restarts(_ context.Context, epoch likes.Epoch) (Restarts, error) {

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"likectl/pkg/bubbletest"
-	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/longtest"
 )
 
 const fleetEdges, fleetSize = 97 * 160, 4

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
+	"likectl/testcontainers/support/bubbletest"
 	"likectl/tiers/internal/failover"
 )
 

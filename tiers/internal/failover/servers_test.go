@@ -13,13 +13,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/support/bubbletest"
 	"likectl/tiers/internal/failover"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
 	"likectl/tiers/internal/fallback"
 )
 

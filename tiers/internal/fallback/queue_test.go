@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
+	"likectl/testcontainers/support/bubbletest"
 	"likectl/tiers/internal/fallback"
 )
 

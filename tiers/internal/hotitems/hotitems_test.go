@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
+	"likectl/testcontainers/support/bubbletest"
 )
 
 // Two aggregators hold half of an item's stripes each, so neither sees the threshold's worth itself.

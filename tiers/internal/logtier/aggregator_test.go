@@ -16,9 +16,9 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/simtest"
-	"likectl/tiers/tiertest"
 )
 
 // stage is a world without faults but those that the test makes.

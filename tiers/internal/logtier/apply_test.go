@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/simtest"
 )
 
 func TestApply_AnswersWithTheOwnChangeAndReadsItWithTheToken(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/admission"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 )
 
 // With the fault "clicks", users also click twice, vote both ways at once and exceed their limit. Each of these shortcuts

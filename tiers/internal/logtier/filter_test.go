@@ -8,10 +8,10 @@ import (
 
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
-	"likectl/tiers/simtest"
 )
 
 // The real Bloom filters in the simulation of tier 4.

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/usersets"
-	"likectl/tiers/simtest"
 )
 
 // cacheSetWithoutEdges stores the set that user 7 gets from the other databases while one is down.

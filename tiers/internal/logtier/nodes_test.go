@@ -11,10 +11,10 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/usersets"
-	"likectl/tiers/simtest"
 )
 
 // The rules that keep one node's trouble with that node.

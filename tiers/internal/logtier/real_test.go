@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/clock"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/simtest"
 )
 
 // nearFresh is the simulation's in-process cache TTL.

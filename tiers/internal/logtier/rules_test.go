@@ -3,7 +3,7 @@ package logtier_test
 import (
 	"testing"
 
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 )
 
 // TestEveryRuleIsNeeded disables each rule in turn, and expects some run to fail. It starts with seeds that are known

@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/simtest"
 )
 
 const (

@@ -12,10 +12,10 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
-	"likectl/tiers/simtest"
 )
 
 // Tier 4 in the same world: the real split ledger over simulated halves. The simulated database

@@ -8,7 +8,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 )
 
 // At tier 4 a window is counted before its edges reach Cassandra. Neither heartbeats nor offsets may vouch for them until then.

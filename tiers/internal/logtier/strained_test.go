@@ -11,8 +11,8 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/simtest"
 )
 
 func TestHas_AStrainedPageAsksTheEdgeStoreOnce(t *testing.T) {

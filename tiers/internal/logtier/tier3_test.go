@@ -23,15 +23,15 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/suites/tiertest"
+	"likectl/testcontainers/support/configtest"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/simtest"
-	"likectl/tiers/tiertest"
 )
 
 func TestMain(m *testing.M) {

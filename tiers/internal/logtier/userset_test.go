@@ -10,8 +10,8 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/simtest"
 )
 
 func (l ledger) UserEdges(ctx context.Context, u likes.UserID, limit int) ([]store.SlotEdge, error) {

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 )
 
 type faults = simtest.Faults

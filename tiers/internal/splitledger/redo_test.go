@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/bubbletest"
 	"likectl/tiers/internal/edgefilter"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
-	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/testcontainers/support/bubbletest"
+	"likectl/testcontainers/support/longtest"
 )
 
 // twoTopics simulates a database and registers that two topics of one partition share. Calls stall

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 )
 
 // rig is a Cache on a simulated Redis, and a database in which every user likes the first items.

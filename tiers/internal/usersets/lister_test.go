@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 )
 
 // disk counts the statements of several databases. Each database has other items of every user.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/tiers/simtest"
+	"likectl/testcontainers/support/simtest"
 )
 
 func post(id int) likes.Item { return likes.Item{Type: 1, ID: likes.ItemID(id)} }

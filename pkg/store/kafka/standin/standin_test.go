@@ -19,10 +19,10 @@ import (
 
 	"likectl/pkg/clock"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/kafka/standin"
-	"likectl/pkg/store/storetest"
+	"likectl/testcontainers/suites/storetest"
+	"likectl/testcontainers/support/configtest"
 )
 
 func TestMain(m *testing.M) {

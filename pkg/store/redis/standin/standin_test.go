@@ -10,9 +10,9 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/standin"
+	"likectl/testcontainers/support/configtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

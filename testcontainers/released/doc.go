@@ -1,8 +1,0 @@
-// Package released tests that the data of each release still opens, and that programs written against the last one keep working.
-//
-// Each folder of testdata was recorded from the binary and the source of one release, and is
-// never edited. Only the last release keeps its surface.txt and api.tar.xz. To add one:
-//
-//	go test ./testcontainers/released -run TestRecord -release NAME -binary PATH
-//	testcontainers/released/api.sh NAME FOLDER-OF-ITS-SOURCE
-package released

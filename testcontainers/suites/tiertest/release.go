@@ -1,0 +1,42 @@
+package tiertest
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/testcontainers/support/longtest"
+)
+
+const lastRelease = "73db2665"
+
+// LastRelease returns the binary that LIKECTL_TEST_RELEASE names, or builds the last release from the repository's history.
+// It runs with redis.key_per_item, as the changelog asks for an upgrade.
+func LastRelease(t *testing.T) string {
+	t.Helper()
+	script := fmt.Sprintf("#!/bin/sh\nLIKECTL_REDIS_KEY_PER_ITEM=true exec '%s' \"$@\"\n", releaseBinary(t))
+	path := filepath.Join(t.TempDir(), "likectl")
+	require.NoError(t, os.WriteFile(path, []byte(script), 0o700)) //nolint:gosec // it must be executable
+	return path
+}
+
+func releaseBinary(t *testing.T) string {
+	t.Helper()
+	if bin := os.Getenv("LIKECTL_TEST_RELEASE"); bin != "" {
+		return bin
+	}
+	source := t.TempDir()
+	archive := exec.CommandContext(t.Context(), "git", "-C", Root(t), "archive", "-o", filepath.Join(source, "source.tar"), lastRelease)
+	if out, err := archive.CombinedOutput(); err != nil {
+		longtest.Lacks(t, fmt.Sprintf("the commit %s, or its binary in LIKECTL_TEST_RELEASE: %s", lastRelease, out))
+	}
+	build := exec.CommandContext(t.Context(), "sh", "-c", "tar xf source.tar && go build -buildvcs=false -o likectl ./cmd/likectl")
+	build.Dir = source
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return filepath.Join(source, "likectl")
+}
