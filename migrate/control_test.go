@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/testcontainers/support/bubbletest"
 )
 

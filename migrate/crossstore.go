@@ -10,10 +10,10 @@ import (
 
 	"likectl/migrate/copier"
 	derived "likectl/migrate/internal/copies"
+	"likectl/pkg/base/killpoint"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/identity"
-	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"likectl/migrate/internal/ranges"
-	"likectl/pkg/killpoint"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/killpoint"
+	"likectl/pkg/base/retry"
 )
 
 // holdLimit is how long a move between SQLite and Postgres may delay requests before it gives up and tries again.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/atomicfile"
+	"likectl/pkg/base/fileio/atomicfile"
 )
 
 // File is the registry of an embedded service, which has only one process. It keeps the migration record in a

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // Lockstep is a [Move] whose steps all regions take together. A write in one region reaches the others through the

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"likectl/migrate/internal/ranges"
-	"likectl/pkg/pace"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/pace"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store/backlog"
 )
 

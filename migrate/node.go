@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"likectl/migrate/internal/ranges"
-	"likectl/pkg/killpoint"
-	"likectl/pkg/lifecycle"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/killpoint"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 )
 
 // Host is the process that a [Node] belongs to.

@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/migrate/internal/ranges"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/event"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"

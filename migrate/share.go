@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"likectl/migrate/internal/ranges"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // Shared is a [Move] whose work is divided among all instances. Every instance runs Feed. The data is split into key

@@ -1,14 +1,14 @@
 package tiers
 
 import (
-	"likectl/pkg/coalesce"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/visibility"
 	"likectl/tiers/internal/usersets"
 )
 

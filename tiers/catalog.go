@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/journal"
-	"likectl/pkg/ladder"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // Journals returns a new reader of each database's journal.
@@ -88,7 +88,7 @@ func (t *Tier) Sharing() *visibility.Sharing {
 type getTies = func(ctx context.Context, names []string) ([]string, error)
 
 // guardedGet reports to the cache's circuit breaker, so that viewers stop waiting for a Redis that hangs.
-func guardedGet(guard ladder.Breaker, get getTies) getTies {
+func guardedGet(guard breaker.Breaker, get getTies) getTies {
 	return func(ctx context.Context, names []string) (values []string, err error) {
 		if len(names) == 0 { // it would count as a success
 			return nil, nil

@@ -6,13 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/journal"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
 )
 
 type reports struct {
-	ladder.Trusted
+	breaker.Trusted
 	errs []error
 }
 

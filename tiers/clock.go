@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/store"
 )
 

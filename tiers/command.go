@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/logtier"

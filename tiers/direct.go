@@ -3,8 +3,8 @@ package tiers
 import (
 	"context"
 
-	"likectl/pkg/batch"
-	"likectl/pkg/clock"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"

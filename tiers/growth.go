@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"

@@ -5,8 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"likectl/pkg/ladder"
-	"likectl/pkg/probe"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 )
@@ -19,7 +18,7 @@ const skipPingFor = time.Second
 // read-only. It returns a hook that reports each transaction's outcome to these checks, and then calls next unless next
 // is nil.
 func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error, next flushed) (flushed, error) {
-	writes := probe.NewWriteProbe(db.ProbeWrite)
+	writes := breaker.NewWriteProbe(db.ProbeWrite)
 	var err error
 	if t.cfg.Tier == 1 && t.cfg.Postgres.ReplicaReads && t.stores.replicaOf(0) != nil {
 		err = t.watchWithReplica(ping, writes.Check)
@@ -43,9 +42,9 @@ func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error
 // guardDatabase adds a circuit breaker for a primary database. It returns the breaker, and a function to call with the
 // outcome of each transaction. It overwrites c.Role and c.Policy. The breaker's health probe first checks that the
 // database accepts writes, and then runs c.Probe if that is set.
-func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guard *ladder.Backend, done func(error), err error) {
-	writes, then := probe.NewWriteProbe(db.ProbeWrite), c.Probe
-	c.Role, c.Policy = ladder.Primary, t.databasePolicy()
+func (t *Tier) guardDatabase(db store.WriteProber, c breaker.BackendConfig) (guard *breaker.Backend, done func(error), err error) {
+	writes, then := breaker.NewWriteProbe(db.ProbeWrite), c.Probe
+	c.Role, c.Policy = breaker.Primary, t.databasePolicy()
 	c.Probe = func(ctx context.Context) error {
 		ask := writes.Check
 		if !guard.Up() { // during an outage, check reads too: they may be the only thing failing
@@ -59,7 +58,7 @@ func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guar
 	guard, err = t.guard(c)
 	return guard, func(err error) {
 		// A call that the breaker rejected must not count as a failure. Otherwise retries would keep the breaker open forever.
-		if !ladder.Refused(err) {
+		if !breaker.Refused(err) {
 			writes.Done(err)
 		}
 	}, err
@@ -67,8 +66,8 @@ func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guar
 
 // databasePolicy returns a policy whose timeout does not cut the configured ones short. The store itself gives up a second
 // after the statement timeout, with a more exact error.
-func (t *Tier) databasePolicy() ladder.Policy {
-	p := ladder.CounterDBPolicy()
+func (t *Tier) databasePolicy() breaker.Policy {
+	p := breaker.CounterDBPolicy()
 	p.Timeout = max(p.Timeout, t.cfg.Postgres.StatementTimeout+2*time.Second, t.cfg.Write.Timeout, t.cfg.Tally.Timeout)
 	return p
 }
@@ -98,18 +97,18 @@ type flushed = func(kind string, n int, took time.Duration, err error)
 // watch adds a health check for a backend without which the process cannot serve. The check is implemented as a circuit
 // breaker, but no requests go through that breaker, so callers see the store's own errors.
 func (t *Tier) watch(name, means string, probe func(context.Context) error) error {
-	policy := ladder.CounterDBPolicy()
+	policy := breaker.CounterDBPolicy()
 	policy.TripAfter = 1 // this breaker only affects the reported status
-	_, err := t.guard(ladder.BackendConfig{Name: name, Role: ladder.Primary, Means: means, Vital: true, Policy: policy, Probe: probe})
+	_, err := t.guard(breaker.BackendConfig{Name: name, Role: breaker.Primary, Means: means, Vital: true, Policy: policy, Probe: probe})
 	return err
 }
 
 // guard adds a circuit breaker for a backend.
-func (t *Tier) guard(c ladder.BackendConfig) (*ladder.Backend, error) {
-	if c.Role == ladder.Primary {
+func (t *Tier) guard(c breaker.BackendConfig) (*breaker.Backend, error) {
+	if c.Role == breaker.Primary {
 		c.Instead = t.rescueOr(c.Instead)
 	}
-	b, err := ladder.NewBackend(c)
+	b, err := breaker.NewBackend(c)
 	if err == nil {
 		t.Backends = append(t.Backends, b)
 	}
@@ -138,7 +137,7 @@ func (t *Tier) rescueOr(other func() string) func() string {
 // markHealthy records a first success for a backend that has just been opened.
 // Otherwise one slow probe during a busy startup would open the breaker and
 // spool the first likes.
-func markHealthy(ctx context.Context, b *ladder.Backend) {
+func markHealthy(ctx context.Context, b *breaker.Backend) {
 	_ = b.Do(ctx, func(context.Context) error { return nil }) // cannot fail
 }
 
@@ -159,17 +158,17 @@ const (
 )
 
 // guardCache adds a circuit breaker for Redis.
-func (t *Tier) guardCache(means string, instead func() string) (_ *ladder.Backend, err error) {
-	t.cache, err = t.guardRedis(t.stores.Cache, ladder.BackendConfig{
-		Name: "redis", Role: ladder.Cache, Means: means, Instead: instead,
+func (t *Tier) guardCache(means string, instead func() string) (_ *breaker.Backend, err error) {
+	t.cache, err = t.guardRedis(t.stores.Cache, breaker.BackendConfig{
+		Name: "redis", Role: breaker.Cache, Means: means, Instead: instead,
 		NodeMeans: "the Redis master with this slot does not answer, so more reads go to the database; nothing is lost",
 	})
 	return t.cache, err
 }
 
 // guardRedis sets the policy and the probes of c, and adds the circuit breaker.
-func (t *Tier) guardRedis(masters store.Nodes, c ladder.BackendConfig) (*ladder.Backend, error) {
-	c.Policy = ladder.RedisPolicy()
+func (t *Tier) guardRedis(masters store.Nodes, c breaker.BackendConfig) (*breaker.Backend, error) {
+	c.Policy = breaker.RedisPolicy()
 	c.Policy.Timeout = t.cfg.Redis.Timeout
 	c.Policy.ProbeTimeout = 3 * t.cfg.Redis.Timeout // the probe limits each master itself
 	c.Probe = masters.ProbeNodes

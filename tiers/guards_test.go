@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/telemetry"
 	"likectl/testcontainers/support/bubbletest"
 )
@@ -25,15 +25,15 @@ import (
 func TestOneLateProbeAtTheStart(t *testing.T) {
 	for _, opened := range []bool{true, false} {
 		tier := &Tier{log: slog.New(slog.DiscardHandler)}
-		b, err := tier.guard(ladder.BackendConfig{
-			Name: "kafka", Role: ladder.Log, Means: "nothing is counted", Policy: ladder.KafkaPolicy(),
+		b, err := tier.guard(breaker.BackendConfig{
+			Name: "kafka", Role: breaker.Log, Means: "nothing is counted", Policy: breaker.KafkaPolicy(),
 			Probe: func(context.Context) error { return errors.New("no answer in time") },
 		})
 		require.NoError(t, err)
 		if opened {
 			markHealthy(t.Context(), b)
 		}
-		l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
+		l, err := breaker.StartMonitor(t.Context(), breaker.MonitorConfig{Settle: breaker.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
 		require.Equal(t, opened, b.Up())
 		require.NoError(t, l.Close(t.Context()))
@@ -56,9 +56,9 @@ func TestADatabaseThatComesBack(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		tier := &Tier{log: slog.New(slog.DiscardHandler)}
 		db := &writable{}
-		guard, done, err := tier.guardDatabase(db, ladder.BackendConfig{Name: "postgres", Means: "nothing is counted"})
+		guard, done, err := tier.guardDatabase(db, breaker.BackendConfig{Name: "postgres", Means: "nothing is counted"})
 		require.NoError(t, err)
-		l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
+		l, err := breaker.StartMonitor(t.Context(), breaker.MonitorConfig{Settle: breaker.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, l.Close(t.Context())) }()
 
@@ -88,7 +88,7 @@ func TestAStoreThatCommitsIsNotAway(t *testing.T) {
 		committed, err := tier.watchStore(&writable{}, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, nil)
 		require.NoError(t, err)
 		committed("issue", 1, 0, nil)
-		l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
+		l, err := breaker.StartMonitor(t.Context(), breaker.MonitorConfig{Settle: breaker.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, l.Close(t.Context())) }()
 		for range 20 {
@@ -115,7 +115,7 @@ func TestModeFollowsTheBackends(t *testing.T) {
 		}))
 		require.NoError(t, tier.watch("writes", withoutWrites, func(context.Context) error { return nil }))
 		metrics := telemetry.New()
-		l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
+		l, err := breaker.StartMonitor(t.Context(), breaker.MonitorConfig{Settle: breaker.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
 		metrics.Ladder(l.Status)
 		shown := func() string {
@@ -142,7 +142,7 @@ func TestTheBreakerWaitsForTheConfiguredStatementTimeout(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		tier := &Tier{}
 		tier.cfg.Postgres.StatementTimeout = 20 * time.Second
-		guard, _, err := tier.guardDatabase(&writable{}, ladder.BackendConfig{Name: "postgres", Means: "much"})
+		guard, _, err := tier.guardDatabase(&writable{}, breaker.BackendConfig{Name: "postgres", Means: "much"})
 		require.NoError(t, err)
 		require.NoError(t, guard.Do(t.Context(), func(ctx context.Context) error { return retry.Sleep(ctx, 19*time.Second) }))
 		require.Error(t, guard.Do(t.Context(), func(ctx context.Context) error { return retry.Sleep(ctx, 30*time.Second) }))

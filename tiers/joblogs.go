@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/tier2"
 )

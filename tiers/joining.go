@@ -7,9 +7,9 @@ import (
 	"log/slog"
 	"time"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"

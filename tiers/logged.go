@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/batch"
-	"likectl/pkg/clock"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/config"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
@@ -94,12 +94,12 @@ func (t *Tier) startLogClock(ctx context.Context) *clock.Clock {
 }
 
 // guardLog adds a circuit breaker for Kafka. Given its brokers, it opens only if all of them fail.
-func (t *Tier) guardLog(ctx context.Context, brokers store.Brokers) (*ladder.Backend, error) {
+func (t *Tier) guardLog(ctx context.Context, brokers store.Brokers) (*breaker.Backend, error) {
 	s := t.stores
-	policy := ladder.KafkaPolicy()
+	policy := breaker.KafkaPolicy()
 	policy.Timeout = t.cfg.Kafka.Timeout
-	c := ladder.BackendConfig{
-		Name: "kafka", Role: ladder.Log, Policy: policy, Probe: s.Log.Ping,
+	c := breaker.BackendConfig{
+		Name: "kafka", Role: breaker.Log, Policy: policy, Probe: s.Log.Ping,
 		Means: "likes are spooled on this machine and answered 202 accepted, and go to the log when it is back; counts stop advancing",
 		Instead: messageIf(func() bool { return s.Spool != nil && s.Spool.Full() },
 			"the spool or its disk is full: further likes are refused with 503; those that were accepted go to the log when it is back"),
@@ -163,9 +163,9 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 	s := t.stores
 	done := make([]func(error), len(s.Databases))
-	guards := make([]ladder.Breaker, len(s.Databases))
+	guards := make([]breaker.Breaker, len(s.Databases))
 	for i, db := range s.Databases {
-		c := ladder.BackendConfig{
+		c := breaker.BackendConfig{
 			Name: string(s.Engine), Part: true,
 			Means: "likes of its items are in the log and answered 202 accepted, counted when it is back; reads of them come from its replica or the last known values, marked stale",
 		}

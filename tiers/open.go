@@ -7,17 +7,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
 	"likectl/pkg/hot"
-	"likectl/pkg/ladder"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
-	"likectl/pkg/visibility"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
@@ -55,7 +55,7 @@ type Tier struct {
 	LocalErasures store.Eraser
 
 	// Backends holds the circuit breaker of each backend. Package ladder runs their health probes.
-	Backends []*ladder.Backend
+	Backends []*breaker.Backend
 	// Guarded runs queries to the first database behind its circuit breaker. It is nil if there is no breaker.
 	Guarded func(context.Context, func(context.Context) error) error
 	// Standby, if not nil, serves visibility checks while the database is down. StandbyGuarded is its circuit breaker.
@@ -64,7 +64,7 @@ type Tier struct {
 	// StandbyComplete returns the time up to which Standby has all commits.
 	StandbyComplete func() time.Time
 	// Spool stores operations during an outage. If Spool is nil, such operations are rejected.
-	Spool ladder.Spool
+	Spool breaker.Spool
 
 	// Queued returns how many operations wait for a transaction.
 	Queued func() int
@@ -107,7 +107,7 @@ type Tier struct {
 	late    lateSteps
 	role    role
 	sight   atomic.Pointer[visibility.Guard] // the API's visibility check; nil if it needs no database that may be down
-	cache   *ladder.Backend                  // the circuit breaker of Redis; nil without one
+	cache   *breaker.Backend                 // the circuit breaker of Redis; nil without one
 	sources []database                       // empty if the databases have no circuit breakers
 
 	recounters []*splitledger.Recounter // one for each database, from tier 4 on

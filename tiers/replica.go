@@ -6,16 +6,16 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/preload"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
 	"likectl/tiers/internal/failover"
 )
 
 // database holds the sources of one database's rows. The replica may be nil.
 type database struct {
-	breaker *ladder.Backend
+	breaker *breaker.Backend
 	replica *failover.Replica
 }
 
@@ -27,7 +27,7 @@ func (s *Stores) replicaOf(database int) *postgres.Replica {
 }
 
 // addDatabase records the circuit breaker of the next database, and returns its replica or nil.
-func (t *Tier) addDatabase(circuit *ladder.Backend) (*failover.Replica, error) {
+func (t *Tier) addDatabase(circuit *breaker.Backend) (*failover.Replica, error) {
 	n := len(t.sources)
 	t.sources = append(t.sources, database{breaker: circuit})
 	server := t.stores.replicaOf(n)
@@ -48,8 +48,8 @@ func (t *Tier) addDatabase(circuit *ladder.Backend) (*failover.Replica, error) {
 		name = fmt.Sprint("replica-", n)
 	}
 	var err error
-	r.Breaker, err = t.guard(ladder.BackendConfig{
-		Name: name, Role: ladder.Replica, Policy: t.databasePolicy(), Probe: r.Probe,
+	r.Breaker, err = t.guard(breaker.BackendConfig{
+		Name: name, Role: breaker.Replica, Policy: t.databasePolicy(), Probe: r.Probe,
 		Means:   "no effect while the primary is up; without both, only cached values can be read",
 		Instead: messageIf(r.Promoted, "it was promoted, so the database has no standby; build a new one, and point replica_dsn at it"),
 	})

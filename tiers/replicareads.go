@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/tiers/internal/failover"
 	"likectl/tiers/tier1"
@@ -18,8 +18,8 @@ type replicaReads struct {
 
 // watchWithReplica replaces tier 1's health checks: the instance stays ready while its replica answers.
 func (t *Tier) watchWithReplica(ping, write func(context.Context) error) error {
-	primary, err := t.guard(ladder.BackendConfig{
-		Name: string(t.stores.Engine), Role: ladder.Primary, Policy: t.databasePolicy(), Probe: ping,
+	primary, err := t.guard(breaker.BackendConfig{
+		Name: string(t.stores.Engine), Role: breaker.Primary, Policy: t.databasePolicy(), Probe: ping,
 		Means:   "counts and users' own reactions come from the replica if that is usable, marked stale; writes and lists get 503; acknowledged writes are safe",
 		Instead: messageIf(func() bool { return !t.replicaAnswers() }, withoutStore),
 	})
@@ -27,7 +27,7 @@ func (t *Tier) watchWithReplica(ping, write func(context.Context) error) error {
 		return err
 	}
 	t.Guarded = primary.Do
-	writes, err := t.guard(ladder.BackendConfig{Name: "writes", Role: ladder.Primary, Policy: t.databasePolicy(), Probe: write, Means: withoutWrites})
+	writes, err := t.guard(breaker.BackendConfig{Name: "writes", Role: breaker.Primary, Policy: t.databasePolicy(), Probe: write, Means: withoutWrites})
 	if err != nil {
 		return err
 	}

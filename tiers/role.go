@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"

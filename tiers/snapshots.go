@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 )
 
 const pollSnapshotsEvery = 30 * time.Second

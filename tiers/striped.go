@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/config"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/edgefilter"
@@ -70,12 +70,12 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // batches outlive ctx; Close stops them
 }
 
-func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
-	policy, statement := ladder.CassandraPolicy(), t.cfg.Cassandra.Timeout
+func (t *Tier) guardRegisters(ctx context.Context) (*breaker.Backend, error) {
+	policy, statement := breaker.CassandraPolicy(), t.cfg.Cassandra.Timeout
 	// Give the health probe a long timeout, because it can queue behind the aggregator's statements.
 	policy.Timeout, policy.ProbeTimeout = max(policy.Timeout, statement), statement/2
-	guard, err := t.guard(ladder.BackendConfig{
-		Name: "cassandra", Role: ladder.Edges, Policy: policy, Probe: t.stores.Registers.Ping,
+	guard, err := t.guard(breaker.BackendConfig{
+		Name: "cassandra", Role: breaker.Edges, Policy: policy, Probe: t.stores.Registers.Ping,
 		Means: "likes wait in the log and are counted when it is back; counts are not updated; has_liked answers from recent likes and the filter, " +
 			"and 503 where neither knows; lists answer 503",
 	})
@@ -93,8 +93,8 @@ func (t *Tier) filterConfig(b *logtier.Backends) (c edgefilter.Config, err error
 		c.Cache = new(edgefilter.Memory)
 	case own != nil:
 		c.Cache = own
-		c.Guard, err = t.guardRedis(own, ladder.BackendConfig{
-			Name: "redis-filters", Role: ladder.Filters,
+		c.Guard, err = t.guardRedis(own, breaker.BackendConfig{
+			Name: "redis-filters", Role: breaker.Filters,
 			Means:     "every like and uncached has_liked reads Cassandra; nothing is lost",
 			NodeMeans: "the master with this slot does not answer, so the likes of its filters read Cassandra; nothing is lost",
 		})
@@ -145,7 +145,7 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.LedgerConfig, filters ed
 		b.Clusters[i].Sets = l
 		b.Clusters[i].Database = l
 		b.Clusters[i].EdgeStore = l
-		b.Clusters[i].Guard = splitledger.DatabaseGuard{Breaker: ladder.OrTrusted(b.Clusters[i].Guard)}
+		b.Clusters[i].Guard = splitledger.DatabaseGuard{Breaker: breaker.OrTrusted(b.Clusters[i].Guard)}
 	}
 
 	s.Store = splitledger.Join(t.databases(), s.ledgers, t.stores.Slots, b.Log)

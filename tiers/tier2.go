@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"likectl/pkg/clock"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/clock"
 	"likectl/tiers/tier1"
 	"likectl/tiers/tier2"
 )
@@ -19,7 +19,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	unchecked := messageIf(t.late.pending.Load, "this instance has not used the database since it started, so likes and most reads get 503; its spool is kept")
 	full := messageIf(s.Spool.Full, "the spool or its disk is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
 		"those that were accepted are applied when it is back")
-	primary, done, err := t.guardDatabase(s.All, ladder.BackendConfig{
+	primary, done, err := t.guardDatabase(s.All, breaker.BackendConfig{
 		Name: string(s.Engine),
 		Means: "likes are spooled on this machine and answered 202 accepted, applied when it is back; reads return the last known values, marked stale, " +
 			"or 503 if none is cached; this lasts for visibility.stale, " + cfg.Visibility.Stale.String(),

@@ -3,8 +3,8 @@ package tiers
 import (
 	"context"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // Visibility is the part of the catalog that requests read.

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"likectl/benchmarks/result"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/scrape"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/scrape"
 )
 

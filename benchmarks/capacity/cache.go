@@ -1,6 +1,6 @@
 package capacity
 
-import "likectl/pkg/journal"
+import "likectl/pkg/base/cache/journal"
 
 const (
 	// maxMasters is the size up to which a Redis Cluster is advised.

@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/benchmarks/harness/process"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 const clients, users, items = 64, 2000, 1000

@@ -16,9 +16,9 @@ import (
 
 	"likectl/benchmarks/capacity"
 	"likectl/benchmarks/workload"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
 )
 

@@ -18,9 +18,9 @@ import (
 	"likectl/benchmarks/bench"
 	"likectl/benchmarks/harness/process"
 	"likectl/benchmarks/workload"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
-	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/porttest"
 )

@@ -14,7 +14,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // Source generates the requests of one connection, and checks the responses. It is used by one goroutine.

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"likectl/pkg/atomicfile"
-	"likectl/pkg/bounded"
+	"likectl/pkg/base/fileio"
+	"likectl/pkg/base/fileio/atomicfile"
 )
 
 // Format is the version of the file's format.
@@ -188,7 +188,7 @@ func Read(path string) ([]Run, error) {
 	}
 	defer f.Close() //nolint:errcheck // the file is only read
 	var runs []Run
-	d := json.NewDecoder(bounded.DecodeText(f))
+	d := json.NewDecoder(fileio.DecodeText(f))
 	for {
 		var r Run
 		err := d.Decode(&r)

@@ -11,7 +11,7 @@ import (
 	"likectl/benchmarks/harness/baseline"
 	"likectl/benchmarks/harness/oldstore"
 	"likectl/benchmarks/workload"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/ids"
 )
 

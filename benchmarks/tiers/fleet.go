@@ -16,16 +16,16 @@ import (
 
 	"likectl/benchmarks/bench"
 	"likectl/benchmarks/harness/runner"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
-	"likectl/pkg/journal"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
-	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"likectl/benchmarks/harness/process"
 	"likectl/benchmarks/harness/runner"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/datadir"
-	"likectl/pkg/retry"
 )
 
 // The processes whose CPU time is reported separately.

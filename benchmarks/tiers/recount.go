@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/benchmarks/harness/runner"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // feedResponse is a response of /v1/reactions.

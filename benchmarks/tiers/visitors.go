@@ -12,7 +12,7 @@ import (
 	"likectl/benchmarks/harness/runner"
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/workload"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 )
 
 // So many visitors are online, and each stays for so many requests on average.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 )
 
 var withVotes = map[string]any{"counters": map[string]any{

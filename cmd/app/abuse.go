@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"likectl/pkg/abuse"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/likes"
-	"likectl/pkg/usage"
-	"likectl/pkg/visibility"
 )
 
 // openGuard sets up the checks against abuse, if any abuse rule is configured.
@@ -24,7 +24,7 @@ func (s *Server) openGuard(ctx context.Context) (err error) {
 	if s.guard, err = abuse.Open(ctx, c); err == nil {
 		s.opened.Push("guard against abuse", s.guard.Close)
 	}
-	return usage.Mark(err)
+	return usageerr.Mark(err)
 }
 
 // ownersFrom returns a function that looks up the owners of items, for the abuse rule that sets a limit per owner.

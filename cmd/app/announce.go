@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/datadir"
-	"likectl/pkg/retry"
 )
 
 // announceToCommands leaves the addresses in the data folder. If another server has announced itself there, this one

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/usage"
 )
 
 // bannerTTL is the lifetime of the example token that [Server.Banner] prints.
@@ -79,7 +79,7 @@ func (s *Server) exampleToken(terminal bool) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", usage.Quoted(program), bannerTTL, usage.Quoted(data)), nil
+	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", usageerr.Quoted(program), bannerTTL, usageerr.Quoted(data)), nil
 }
 
 // Announce logs the addresses, tier, roles and backend of the server and of each embedded region.

@@ -9,8 +9,8 @@ import (
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
 	"likectl/pkg/adminapi"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/usage"
 )
 
 // flagKeys maps the name of a flag to the configuration key that the flag overrides.
@@ -110,14 +110,14 @@ func useExplained(cmd *cobra.Command, cfg *config.Config, complete func(*cobra.C
 		}
 		e, err := config.Explain(Sources(cmd))
 		if err != nil {
-			return usage.Mark(err)
+			return usageerr.Mark(err)
 		}
 		if err := e.Err(); err != nil {
-			return usage.Mark(err)
+			return usageerr.Mark(err)
 		}
 		*cfg = e.Config
 		if err := complete(cmd, e); err != nil {
-			return usage.Mark(err)
+			return usageerr.Mark(err)
 		}
 		cfg.Counters.Declare()
 		return nil

@@ -9,9 +9,9 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/dashboard"
 	"likectl/pkg/telemetry"
-	"likectl/pkg/usage"
 )
 
 // startDashboard creates the dashboard, and starts to sample the metrics for its plots.
@@ -45,7 +45,7 @@ func shellPath(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		path = abs
 	}
-	return usage.Quoted(path)
+	return usageerr.Quoted(path)
 }
 
 // statusTimeout keeps the page responsive while the database with the instances' reports hangs.

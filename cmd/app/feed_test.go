@@ -18,16 +18,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/longtest"
 )

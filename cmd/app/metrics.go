@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"likectl/migrate/installation"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/hot"
-	"likectl/pkg/ladder"
 	"likectl/pkg/store"
 	"likectl/pkg/telemetry"
 	"likectl/pkg/tracing"
@@ -159,7 +159,7 @@ func gauges(m *telemetry.Metrics, tier func() *installation.Tier) {
 // cacheBacklog returns the age of the oldest change that waits for Redis to come back. It asks the database, because the
 // repair passes that count such changes do not run during the outage.
 func cacheBacklog(t *installation.Tier) time.Duration {
-	if !slices.ContainsFunc(t.Backends, func(b *ladder.Backend) bool { return b.Name() == "redis" && !b.Up() }) {
+	if !slices.ContainsFunc(t.Backends, func(b *breaker.Backend) bool { return b.Name() == "redis" && !b.Up() }) {
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second) //nolint:forbidigo // a gauge has no context

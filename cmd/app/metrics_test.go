@@ -17,7 +17,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/migrate/installation"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"

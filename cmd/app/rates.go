@@ -1,8 +1,8 @@
 package app
 
 import (
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/httpapi"
-	"likectl/pkg/limit"
 	"likectl/pkg/store/redis/limits"
 )
 
@@ -21,7 +21,7 @@ func (s *stack) rates() (httpapi.Rates, error) {
 	if err != nil {
 		return httpapi.Rates{}, err
 	}
-	limiters := make(map[string]*limit.Limiter)
+	limiters := make(map[string]*ratelimit.Limiter)
 	for name, limits := range cfg.Buckets() {
 		in := shared
 		if name == "ip" {
@@ -38,11 +38,11 @@ func (s *stack) rates() (httpapi.Rates, error) {
 }
 
 // sharedLimits returns the rate limit state that instances share in Redis, or nil if each process keeps its own.
-func (s *stack) sharedLimits() (*limit.Shared, error) {
+func (s *stack) sharedLimits() (*ratelimit.Shared, error) {
 	if s.Tier.Stores.Cache == nil || !s.cfg.Limits.Shared {
 		return nil, nil //nolint:nilnil // a nil *Shared is valid: its limiters keep their state in memory
 	}
-	c, inRedis := limit.DefaultShared(), limits.Default(s.Tier.Secret) // the secret is used to hash user ids and addresses
+	c, inRedis := ratelimit.DefaultShared(), limits.Default(s.Tier.Secret) // the secret is used to hash user ids and addresses
 	c.Timeout = s.Tier.Config.Redis.Timeout
 	inRedis.Timeout = c.Timeout
 	inRedis.Send = s.Tier.Stores.Cache.Send
@@ -52,5 +52,5 @@ func (s *stack) sharedLimits() (*limit.Shared, error) {
 		return nil, err
 	}
 	s.Opened.Push("limits", store.Close)
-	return limit.NewShared(store, c)
+	return ratelimit.NewShared(store, c)
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"likectl/migrate/installation"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
-	"likectl/pkg/lifecycle"
 )
 
 // rulesEvery is how often a worker compares its rules with the store's.

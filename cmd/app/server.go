@@ -19,14 +19,14 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
-	"likectl/pkg/abuse"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/adminapi"
-	"likectl/pkg/auth"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
 	"likectl/pkg/hot"
 	"likectl/pkg/httpapi"
-	"likectl/pkg/ladder"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/telemetry"
@@ -67,7 +67,7 @@ func (s *Server) openListeners(ctx context.Context) error {
 	gauges(metrics, s.tier) //nolint:contextcheck // a scrape reads them, long after this call
 	s.feedGauges()
 	s.watchSpools(ctx)
-	metrics.Ladder(func() ladder.Status { return s.host.Serving().Ladder.Status() })
+	metrics.Ladder(func() breaker.Status { return s.host.Serving().Ladder.Status() })
 	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().Config.Tier) })
 	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.httpLimits(adminConnections), log)
 	if err == nil {

@@ -11,12 +11,12 @@ import (
 
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/identity"
-	"likectl/pkg/ladder"
 	"likectl/pkg/telemetry"
-	"likectl/pkg/usage"
 )
 
 // Open opens the tier and the listeners, and starts to serve requests. If adopt is true, Open registers the secret
@@ -110,7 +110,7 @@ func (s *Server) readConfig() (err error) {
 	if s.types, err = s.cfg.ItemTypes(); err == nil {
 		s.keys, err = s.cfg.Auth.Sources()
 	}
-	return usage.Mark(cmp.Or(err, auth.CheckFiles(s.cfg.Auth.Issuer, s.keys)))
+	return usageerr.Mark(cmp.Or(err, auth.CheckFiles(s.cfg.Auth.Issuer, s.keys)))
 }
 
 // openTokens loads the secret and the keys of external token issuers.
@@ -129,13 +129,13 @@ func (s *Server) openTokens(ctx context.Context, t *installation.Tier, adopt boo
 }
 
 // providerStatus reports the identity providers as down until each has given its keys once. Those then outlast an outage.
-func (s *Server) providerStatus(since time.Time) func() []ladder.BackendStatus {
-	return func() []ladder.BackendStatus {
+func (s *Server) providerStatus(since time.Time) func() []breaker.BackendStatus {
+	return func() []breaker.BackendStatus {
 		unread := s.tokens.Unread()
 		if len(unread) == 0 {
 			return nil
 		}
 		means := "the tokens of " + strings.Join(unread, " and ") + " get 503 until jwks_url answers; other requests work"
-		return []ladder.BackendStatus{{Name: "identity-provider", Since: since, Means: means}}
+		return []breaker.BackendStatus{{Name: "identity-provider", Since: since, Means: means}}
 	}
 }

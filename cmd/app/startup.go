@@ -11,8 +11,8 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/usage"
 )
 
 // Startup is the configuration that a server gets from a command line and its data folder. `doctor` and `config` use it too,
@@ -34,7 +34,7 @@ func ReadStartup(cmd *cobra.Command) (*Startup, error) {
 	file, overrides := Sources(cmd)
 	e, err := config.Explain(file, overrides)
 	if err != nil {
-		return nil, usage.Mark(err)
+		return nil, usageerr.Mark(err)
 	}
 	hintAtFile(cmd, e.Config)
 	s := &Startup{Explained: e, cmd: cmd}
@@ -48,7 +48,7 @@ func ReadStartup(cmd *cobra.Command) (*Startup, error) {
 	overrides["embedded"] = true
 	s.Implied = true
 	s.Explained, err = config.Explain(file, overrides)
-	return s, usage.Mark(err)
+	return s, usageerr.Mark(err)
 }
 
 // signOfDeployment returns a reason to think that a missing database is a mistake, or "".
@@ -67,10 +67,10 @@ func signOfDeployment(cmd *cobra.Command, cfg config.Config) string {
 // Complete checks that the configuration is valid and names a store. It then adds what an embedded store requires.
 func (s *Startup) Complete() error {
 	if err := s.Err(); err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	if err := CheckStores(s.cmd, s.Config); err != nil {
-		return usage.Mark(s.withEmbeddedCommand(err))
+		return usageerr.Mark(s.withEmbeddedCommand(err))
 	}
 	if !s.Config.Embedded && s.Config.StoreWarning() != "" { // the folder's store is probably not the intended one
 		return nil

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
-	"likectl/pkg/ladder"
-	"likectl/pkg/retry"
 )
 
 // ServeAndReport serves until ctx ends. It calls ready with the addresses of the listeners once every backend of every
@@ -35,6 +35,6 @@ func ServeAndReport(ctx context.Context, cfg config.Config, log *slog.Logger, re
 // degraded reports whether a backend is down or has not been checked yet.
 func (s *Server) degraded() bool {
 	status := s.host.Serving().Ladder.Status()
-	down := func(b ladder.BackendStatus) bool { return !b.Up }
-	return status.Mode != ladder.Full || slices.ContainsFunc(status.Backends, down)
+	down := func(b breaker.BackendStatus) bool { return !b.Up }
+	return status.Mode != breaker.Full || slices.ContainsFunc(status.Backends, down)
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"likectl/migrate"
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 )
 
 // watchSpools exports the number of unknown spools, since an instance that has left cannot be scraped. It polls, so

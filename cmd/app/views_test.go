@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/installation/profile"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -21,7 +22,6 @@ import (
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/longtest"
 )

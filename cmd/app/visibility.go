@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"likectl/cmd/cli"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // checkAuthorizer rejects bad settings for the external visibility service before any store is opened.

@@ -17,8 +17,8 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/backup"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/export"
-	"likectl/pkg/progress"
 )
 
 type backupOptions struct {

@@ -7,7 +7,7 @@ import (
 
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
-	"likectl/pkg/progress"
+	"likectl/pkg/base/progress"
 )
 
 // eraseLine returns a terminal's cursor to the start of the line, and empties the line.

@@ -14,7 +14,7 @@ import (
 	"likectl/benchmarks/workload"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"

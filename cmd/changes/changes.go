@@ -16,11 +16,11 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/atomicfile"
-	"likectl/pkg/bounded"
+	"likectl/pkg/base/fileio"
+	"likectl/pkg/base/fileio/atomicfile"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 type changesOptions struct {
@@ -52,7 +52,7 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 	set.StringSliceVar(&o.causes, "cause", nil, "print only changes with these `CAUSES`: request, import, merge, erasure")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if saved, err := bounded.ReadText(o.cursorFile); err == nil {
+		if saved, err := fileio.ReadText(o.cursorFile); err == nil {
 			o.cursor = strings.TrimSpace(string(saved))
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return cli.Usagef("--cursor-file: %w", err)

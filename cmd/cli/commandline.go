@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"likectl/pkg/usage"
+	"likectl/pkg/base/usageerr"
 )
 
 // CommandLine returns a command that the user can paste. It calls the program as the user did, which may not be in PATH.
@@ -41,7 +41,7 @@ func spell(f *pflag.Flag) string {
 	if f.Shorthand != "" {
 		name = "-" + f.Shorthand
 	}
-	value := Word(usage.Redact(f.Value.String()))
+	value := Word(usageerr.Redact(f.Value.String()))
 	switch f.NoOptDefVal {
 	case "":
 		return name + " " + value

@@ -3,7 +3,7 @@ package cli
 import (
 	"regexp"
 
-	"likectl/pkg/usage"
+	"likectl/pkg/base/usageerr"
 )
 
 var plainWord = regexp.MustCompile(`^[\w.@:/+-]+$`)
@@ -13,5 +13,5 @@ func Word(id string) string {
 	if plainWord.MatchString(id) {
 		return id
 	}
-	return usage.Quoted(id)
+	return usageerr.Quoted(id)
 }

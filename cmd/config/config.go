@@ -12,8 +12,8 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/usage"
 )
 
 // NewConfigCmd returns the command with its subcommands.
@@ -74,7 +74,7 @@ func checkStartup(cmd *cobra.Command, e *app.Startup) {
 // printConfig prints every setting, even if the configuration is invalid.
 func printConfig(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
-		return errors.Join(json.NewEncoder(w).Encode(e.Settings), usage.Mark(e.Err()))
+		return errors.Join(json.NewEncoder(w).Encode(e.Settings), usageerr.Mark(e.Err()))
 	}
 	const valueWidth = 28 // so that a long list leaves room for the origins
 	rows := [][]string{{"KEY", "VALUE", "ORIGIN"}}
@@ -86,7 +86,7 @@ func printConfig(w io.Writer, output cli.Output, e *config.Explained) error {
 		rows = append(rows, []string{s.Key, value, s.Origin})
 	}
 	_, err := io.WriteString(w, cli.WrapTable(rows))
-	return errors.Join(err, usage.Mark(e.Err()))
+	return errors.Join(err, usageerr.Mark(e.Err()))
 }
 
 // verdict is the JSON output of `likectl config validate`.
@@ -100,9 +100,9 @@ type verdict struct {
 func validateConfig(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
 		v := verdict{e.File, len(e.Problems) == 0, append([]config.Problem{}, e.Problems...)}
-		return errors.Join(json.NewEncoder(w).Encode(v), usage.Mark(e.Err()))
+		return errors.Join(json.NewEncoder(w).Encode(v), usageerr.Mark(e.Err()))
 	}
-	if err := usage.Mark(e.Err()); err != nil {
+	if err := usageerr.Mark(e.Err()); err != nil {
 		return err
 	}
 	what := "the configuration is valid"

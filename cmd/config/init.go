@@ -13,8 +13,8 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/configs"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/usage"
 	"likectl/tiers"
 )
 
@@ -97,7 +97,7 @@ func checkInitFlags(flags *pflag.FlagSet, tier int) error {
 func printTarget(cmd *cobra.Command, from string, tier int, overrides []string) error {
 	target, err := config.ForTier(from, tier, overrides)
 	if err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	if _, err := cmd.OutOrStdout().Write(target.YAML); err != nil {
 		return err

@@ -13,12 +13,12 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/bounded"
+	"likectl/pkg/base/fileio"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/erase"
 	"likectl/pkg/export"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress"
 	"likectl/pkg/store"
 )
 
@@ -219,7 +219,7 @@ func readReceipt(path string) (erase.Receipt, error) {
 		return erase.Receipt{}, err
 	}
 	defer func() { _ = f.Close() }() // read-only, so a close error loses nothing
-	return erase.ReadReceipt(bounded.DecodeText(f))
+	return erase.ReadReceipt(fileio.DecodeText(f))
 }
 
 func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {

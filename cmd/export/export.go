@@ -12,10 +12,10 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/export"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress"
 	"likectl/pkg/store/bulk"
 )
 

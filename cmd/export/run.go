@@ -10,10 +10,10 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/export"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress"
 )
 
 // runExport exports the edges and prints their number.

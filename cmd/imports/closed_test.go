@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 func TestItemsAreNeitherExposedNorDeletedByMisreading(t *testing.T) {

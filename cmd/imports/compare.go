@@ -12,9 +12,9 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/ingest"
-	"likectl/pkg/progress"
-	"likectl/pkg/retry"
 )
 
 // An application writes each click twice, so one side has it first.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"likectl/cmd/cli"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress"
 	"likectl/pkg/store/postgres/source"
 )
 

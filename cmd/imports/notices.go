@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"likectl/cmd/cli"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/ingest"
 	"likectl/pkg/store/bulk"
-	"likectl/pkg/usage"
 )
 
 func ignoredAdvice(table bulk.CatalogTable) string {
@@ -51,7 +51,7 @@ func notices(o importOptions, sum ingest.Summary, reader *ingest.Reader) string 
 	}
 	if found.SumItem != "" {
 		fmt.Fprintf(&b, "warning: %q in %s seems to be the sum of the other rows, but counts as an item; leave it out with --where %s; "+
-			"once it is imported, a count of 0 removes it\n", found.SumItem, reader.Place(found.SumLine), usage.Quoted("COLUMN!="+found.SumItem))
+			"once it is imported, a count of 0 removes it\n", found.SumItem, reader.Place(found.SumLine), usageerr.Quoted("COLUMN!="+found.SumItem))
 	}
 
 	// Rows that were left out or changed.

@@ -10,10 +10,10 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress"
 )
 
 // target describes the store that receives the imported rows.

@@ -11,9 +11,9 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/migrate/installation/collect"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/pkg/progress"
 )
 
 func newCollectCmd(cfg *config.Config) *cobra.Command {

@@ -12,9 +12,9 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/usage"
 )
 
 var errUnknown = errors.New("the store has no such id")
@@ -54,7 +54,7 @@ reconcile --item takes either form.`,
 			if err == nil {
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), answer)
 			}
-			return usage.Mark(err)
+			return usageerr.Mark(err)
 		})
 	}
 	return cmd

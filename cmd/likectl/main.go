@@ -13,9 +13,9 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/cmd/root"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/usage"
 )
 
 func main() {
@@ -31,7 +31,7 @@ func main() {
 		err = asInterruption(err)
 	}
 	if err != nil && !cli.IsReported(err) {
-		cli.PrintUnlessStalled(ctx, func() { fmt.Fprintln(os.Stderr, "likectl:", usage.RedactArguments(err.Error(), os.Args[1:])) })
+		cli.PrintUnlessStalled(ctx, func() { fmt.Fprintln(os.Stderr, "likectl:", usageerr.RedactArguments(err.Error(), os.Args[1:])) })
 	}
 	os.Exit(cli.CodeOf(err))
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/datadir"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
 

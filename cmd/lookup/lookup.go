@@ -11,8 +11,8 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/moderation"
-	"likectl/pkg/usage"
 )
 
 // NewItemCmd returns the command `likectl item`.
@@ -50,7 +50,7 @@ func withLookup[T any](cmd *cobra.Command, find func(moderation.Moderator, conte
 		return at.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error {
 			switch found, err := find(in.Moderator, cmd.Context(), moderation.Query{ID: args[0], Limit: *limit}); {
 			case err != nil:
-				return usage.Mark(err)
+				return usageerr.Mark(err)
 			case output == cli.JSON:
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(found)
 			default:

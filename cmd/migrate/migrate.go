@@ -16,9 +16,9 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
-	"likectl/pkg/progress"
-	"likectl/pkg/retry"
-	"likectl/pkg/usage"
+	"likectl/pkg/base/progress"
+	"likectl/pkg/base/retry"
+	"likectl/pkg/base/usageerr"
 )
 
 // migrateOptions are the parsed flags and arguments.
@@ -176,7 +176,7 @@ func runMigrate(ctx context.Context, w, errOut io.Writer, o migrateOptions) (err
 
 	s, err := service.Migrate(ctx, q)
 	if err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	plan, goal := s.Plan, s.Record.Goal
 	if plan != nil && (!q.Execute || !plan.Feasible() || len(plan.Route) == 1) {

@@ -13,11 +13,11 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/erase"
 	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress"
 	"likectl/pkg/store"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/adminapi"
-	"likectl/pkg/auth"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"

@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync/atomic"
 
-	"likectl/pkg/progress"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/reconcile"
 )
 

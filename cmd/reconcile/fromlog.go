@@ -10,9 +10,9 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/fromlog"
-	"likectl/pkg/progress"
-	"likectl/pkg/usage"
 )
 
 // runFromLog compares the databases with the log. With --rewind, it instead moves back the log offsets that the
@@ -44,7 +44,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o reconcileOptions) 
 		Since: o.Log.Since, Until: o.Log.Until, Partitions: o.Log.Partitions, DryRun: o.DryRun, PerSecond: o.PerSecond, Remembered: o.Config.Events.Retention,
 	}, p.found)
 	if err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	if walk.MayLack(o.Config.Kafka.Retention) {
 		_, _ = fmt.Fprintln(errOut, "warning: records after --since may have left the log; only `likectl reconcile --all` checks their items")
@@ -120,7 +120,7 @@ func logVerdict(o reconcileOptions, sum fromlog.Summary, err error) error {
 func rewind(ctx context.Context, p *logPrinter, errOut io.Writer, o reconcileOptions, walk *fromlog.Walk) error {
 	all, err := walk.Rewinding(ctx)
 	if err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 
 	began := time.Now()

@@ -19,8 +19,8 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/adminapi"
-	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"

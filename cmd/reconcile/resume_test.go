@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/adminapi"
-	"likectl/pkg/auth"
 )
 
 // interrupter cancels a command when it prints a text.

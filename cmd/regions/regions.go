@@ -19,8 +19,8 @@ import (
 	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
-	"likectl/pkg/progress"
 	"likectl/tiers/tier5"
 )
 

@@ -20,9 +20,9 @@ import (
 	"likectl/migrate/backup"
 	"likectl/migrate/installation"
 	"likectl/migrate/installation/profile"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress"
 	stored "likectl/pkg/store/profile"
 )
 

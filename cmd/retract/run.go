@@ -11,10 +11,10 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/ids"
 	"likectl/pkg/moderation"
-	"likectl/pkg/progress"
-	"likectl/pkg/usage"
 )
 
 type retractReport struct {
@@ -30,7 +30,7 @@ type retractReport struct {
 
 func (o *options) run(ctx context.Context, in *installation.Installation, out, errOut io.Writer) error {
 	if err := o.checkIDs(ctx, in); err != nil {
-		return cli.Unchanged(usage.Mark(err))
+		return cli.Unchanged(usageerr.Mark(err))
 	}
 	if !o.noWait {
 		if err := in.Barrier(ctx); err != nil {

@@ -19,9 +19,9 @@ import (
 	"likectl/cmd/internal/demo"
 	"likectl/migrate"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
 	"likectl/pkg/identity"
-	"likectl/pkg/progress"
 )
 
 // serveOptions holds the options of `likectl serve`.

@@ -17,10 +17,10 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/adminapi"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/spool"
-	"likectl/pkg/usage"
 )
 
 // discard holds the command's options.
@@ -54,7 +54,7 @@ lists, or all of them. Operations that still wait to be applied are never delete
 				d.ids = append(d.ids, id)
 			}
 
-			cli.NameStore(cmd.ErrOrStderr(), d.output, "the spool of "+cmp.Or(usage.Redact(d.admin), d.cfg.Data))
+			cli.NameStore(cmd.ErrOrStderr(), d.output, "the spool of "+cmp.Or(usageerr.Redact(d.admin), d.cfg.Data))
 			return d.run(cmd.Context(), cmd.OutOrStdout())
 		},
 	}

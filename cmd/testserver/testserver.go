@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"likectl/cmd/app"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/datadir"
-	"likectl/pkg/usage"
 )
 
 // anyPort lets servers run side by side.
@@ -94,7 +94,7 @@ func runTestServer(ctx context.Context, out, logTo io.Writer, o options) (err er
 	defer func() { err = errors.Join(err, os.RemoveAll(folder)) }()
 	cfg, err := configure(o, folder)
 	if err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	cfg.Counters.Declare()
 	log, err := app.Logger(cfg.Log, logTo)

@@ -17,7 +17,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/scrape"
 	"likectl/tiers"
 )

@@ -14,7 +14,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/identity"

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 )

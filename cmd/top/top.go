@@ -16,8 +16,8 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
-	"likectl/pkg/progress"
 	"likectl/pkg/scrape"
 )
 

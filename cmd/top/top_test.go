@@ -15,7 +15,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/telemetry"
 )
 
@@ -37,8 +37,8 @@ func serveMetrics(t *testing.T) *httptest.Server {
 	t.Helper()
 	m := telemetry.New()
 	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return 7 })
-	m.Ladder(func() ladder.Status {
-		return ladder.Status{Mode: ladder.ReadOnly, Spooled: 5, Backends: []ladder.BackendStatus{{Name: "redis"}, {Name: "primary"}, {Name: "replica", Up: true}}}
+	m.Ladder(func() breaker.Status {
+		return breaker.Status{Mode: breaker.ReadOnly, Spooled: 5, Backends: []breaker.BackendStatus{{Name: "redis"}, {Name: "primary"}, {Name: "replica", Up: true}}}
 	})
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m.Handler().ServeHTTP(w, r)

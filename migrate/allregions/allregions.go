@@ -16,10 +16,10 @@ import (
 	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/pkg/lifecycle"
-	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
 )
 
@@ -48,7 +48,7 @@ func With(ctx context.Context, cfg config.Config, do func(*Regions) error) (err 
 	if err == nil {
 		err = do(a)
 	}
-	return errors.Join(usage.Mark(err), a.opened.Close(context.WithoutCancel(ctx), installation.Quiet()))
+	return errors.Join(usageerr.Mark(err), a.opened.Close(context.WithoutCancel(ctx), installation.Quiet()))
 }
 
 // Name names the databases of each region.
@@ -71,7 +71,7 @@ func (a *Regions) nameOf(region string) string {
 }
 
 // ErrNoRegions is returned for a service below tier 5.
-var ErrNoRegions = usage.Errorf("no regions are configured; give the configuration of a tier 5 service with -c; configs/tier5.yaml is an example")
+var ErrNoRegions = usageerr.Errorf("no regions are configured; give the configuration of a tier 5 service with -c; configs/tier5.yaml is an example")
 
 func (a *Regions) runEmbedded(ctx context.Context) error {
 	if a.cfg.Postgres.DSN != "" || installation.RequireStore(a.cfg) != nil {
@@ -79,7 +79,7 @@ func (a *Regions) runEmbedded(ctx context.Context) error {
 	}
 	t, err := installation.OpenTier(ctx, a.cfg, installation.Options{})
 	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
-		return usage.Errorf("a server is using the data folder %s; stop it first; nothing was changed", a.cfg.Data)
+		return usageerr.Errorf("a server is using the data folder %s; stop it first; nothing was changed", a.cfg.Data)
 	} else if err != nil {
 		return err
 	}
@@ -137,9 +137,9 @@ func (a *Regions) Whole(ctx context.Context, name string) (*tier5.Stores, error)
 		case err != nil:
 			return nil, err
 		case r.Active() && r.Repartitions():
-			return nil, usage.Errorf("the regions are changing their topic; finish that migration or roll it back first")
+			return nil, usageerr.Errorf("the regions are changing their topic; finish that migration or roll it back first")
 		case slices.Contains(r.Retired, a.cfg.Kafka.Topic):
-			return nil, usage.Errorf("the service no longer uses topic %s; repeat this with -c %s", a.cfg.Kafka.Topic, r.Side(r.Serving()).File)
+			return nil, usageerr.Errorf("the service no longer uses topic %s; repeat this with -c %s", a.cfg.Kafka.Topic, r.Side(r.Serving()).File)
 		}
 	}
 	return a.addStores(ctx, name)
@@ -148,7 +148,7 @@ func (a *Regions) Whole(ctx context.Context, name string) (*tier5.Stores, error)
 func (a *Regions) addStores(ctx context.Context, name string) (*tier5.Stores, error) {
 	t := a.reached[name]
 	if t == nil {
-		return nil, cmp.Or(a.failed[name], usage.Errorf("%q is not one of the regions %v", name, a.Regions))
+		return nil, cmp.Or(a.failed[name], usageerr.Errorf("%q is not one of the regions %v", name, a.Regions))
 	}
 	err := t.AddStores(ctx, sides.WithLog)
 	return t.Region(), err
@@ -170,7 +170,7 @@ func (a *Regions) home(ctx context.Context) (*tier5.Stores, error) {
 func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsync.Joined, err error) {
 	name := a.cfg.Region
 	if name == "" || (name == a.Home && a.Epoch == 0) {
-		return j, usage.Errorf("name the region that joins with --region; %s is the home region, which the others join", a.Home)
+		return j, usageerr.Errorf("name the region that joins with --region; %s is the home region, which the others join", a.Home)
 	}
 	if t := a.reached[name]; t != nil {
 		if j.Already, err = regionsync.HasJoined(ctx, t.Region()); j.Already || err != nil {
@@ -186,7 +186,7 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 		return j, err
 	}
 	if r.Regional && !r.Open()[0].Needs().Regions {
-		return j, usage.Errorf("the service has been migrated away from tier 5; add regions with `likectl migrate`; nothing was changed")
+		return j, usageerr.Errorf("the service has been migrated away from tier 5; add regions with `likectl migrate`; nothing was changed")
 	}
 
 	for _, name := range []string{a.Home, name} {
@@ -209,7 +209,7 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 // Leave removes a region without copying anything from it.
 func (a *Regions) Leave(ctx context.Context, name string) error {
 	if name == a.Home {
-		return usage.Errorf("%s is the home region; run `likectl regions promote NAME` first; nothing was changed", name)
+		return usageerr.Errorf("%s is the home region; run `likectl regions promote NAME` first; nothing was changed", name)
 	}
 	home, err := a.home(ctx)
 	if err != nil {
@@ -222,13 +222,13 @@ func (a *Regions) Leave(ctx context.Context, name string) error {
 func (a *Regions) Promote(ctx context.Context, name string, lost, execute bool) (out regionsync.Promoted, err error) {
 	p := regionsync.Promotion{Topology: a.Topology, Lost: lost, Execute: execute, Log: installation.Quiet()}
 	if !a.Has(name) {
-		return out, usage.Errorf("%q is not one of the regions %v; nothing was changed", name, a.Regions)
+		return out, usageerr.Errorf("%q is not one of the regions %v; nothing was changed", name, a.Regions)
 	}
 	if p.Home, err = a.addStores(ctx, name); err != nil {
 		return out, err
 	}
 	if joined, err := regionsync.HasJoined(ctx, p.Home); !joined || err != nil {
-		return out, cmp.Or(err, usage.Errorf("region %s has not joined yet; nothing was changed", name))
+		return out, cmp.Or(err, usageerr.Errorf("region %s has not joined yet; nothing was changed", name))
 	}
 	for _, region := range a.Regions {
 		t := a.reached[region]
@@ -236,7 +236,7 @@ func (a *Regions) Promote(ctx context.Context, name string, lost, execute bool) 
 			continue
 		}
 		if r, err := migrate.Load(ctx, t.Registry()); region == a.Home && (err != nil || r.Active()) {
-			return out, cmp.Or(err, usage.Errorf("a migration is under way; finish it or roll it back first; nothing was changed"))
+			return out, cmp.Or(err, usageerr.Errorf("a migration is under way; finish it or roll it back first; nothing was changed"))
 		}
 		p.Regions = append(p.Regions, t.Region())
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/backup"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // busyRegisters change the store while their only page is read.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/datadir"
 )
 

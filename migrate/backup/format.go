@@ -19,9 +19,9 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/backup"
+	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress/forecast"
 	"likectl/pkg/rules"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"

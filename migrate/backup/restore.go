@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/identity"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/base/progress"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )

@@ -10,10 +10,10 @@ import (
 	"maps"
 	"time"
 
+	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress/forecast"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/profile"

@@ -5,13 +5,13 @@ import (
 	"errors"
 
 	"likectl/migrate/installation"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
-	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
 )
 
@@ -29,7 +29,7 @@ func (s *Stack) openFeed(ctx context.Context) error {
 			_, err = h.Headers()
 		}
 		if err != nil {
-			return usage.Errorf("changes.webhooks: %w", err)
+			return usageerr.Errorf("changes.webhooks: %w", err)
 		}
 	}
 
@@ -54,7 +54,7 @@ func (s *Stack) openFeed(ctx context.Context) error {
 		}
 	}
 	if errors.Is(err, likes.ErrInvalid) {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	} else if err != nil {
 		s.host.Log.Warn("the change feed has not started yet, and is retried", "error", err)
 	}

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // calls tracks the requests that are in flight on a [Stack].

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"likectl/migrate/regionsync"
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 )
 
 // joinCheck keeps an instance unready until its newly joined region has counted its copy, without a gap, and has built

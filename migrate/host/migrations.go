@@ -8,10 +8,10 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/telemetry"
-	"likectl/pkg/usage"
 )
 
 // Start begins to serve tier t, and takes ownership of it. The host then follows migrations until the caller closes the
@@ -56,7 +56,7 @@ func StandIn(ctx context.Context, cfg config.Config, in *installation.Installati
 	}
 	status, err := in.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
 	if err == nil && len(status.Instances) > 0 && status.Record.Active() && migrate.CrossesStores(status.Record.Route) {
-		err = usage.Mark(sides.NeedsAdmin(cfg))
+		err = usageerr.Mark(sides.NeedsAdmin(cfg))
 	}
 	if err != nil || len(status.Instances) > 0 {
 		return false, err

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"likectl/migrate/regionsync"
-	"likectl/pkg/journal"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/tiers/tier5"
 )
 

@@ -9,20 +9,20 @@ import (
 
 	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/httpapi"
-	"likectl/pkg/ladder"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
-	"likectl/pkg/visibility"
 )
 
 // Stack is a tier together with its HTTP handlers. A host normally has one stack, and two during a migration.
 type Stack struct {
 	Tier   *installation.Tier
-	Ladder *ladder.Monitor
+	Ladder *breaker.Monitor
 	Health *httpapi.Health
 	Feed   *changes.Feed
 	// The [Server] sets the next four fields. API and Visibility stay nil in an instance without the API role.

@@ -12,7 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/coalesce"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
@@ -23,7 +24,6 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
 )

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"time"
 
+	"likectl/pkg/access/auth"
 	"likectl/pkg/adminapi"
-	"likectl/pkg/auth"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/usage"
 )
 
 // adminTTL is the lifetime of a per-call token. It only needs to cover clock skew.
@@ -25,7 +25,7 @@ func AdminClient(cfg config.Config, url string) (*adminapi.Client, error) {
 	}
 	client, err := adminapi.NewClient(url, func() (string, error) { return tokens.Mint(1, auth.Admin, adminTTL) })
 	if errors.Is(err, likes.ErrInvalid) {
-		err = usage.Errorf("--admin: %w", err)
+		err = usageerr.Errorf("--admin: %w", err)
 	}
 	return client, err
 }

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"likectl/migrate"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	stored "likectl/pkg/store/profile"
-	"likectl/pkg/usage"
 )
 
 // The store has the rules of the API server that started last, which may be a canary. So each API server reports a digest
@@ -137,7 +137,7 @@ func groupsOf(cfg config.Config) map[likes.Counter]string {
 func (t *Tier) checkMergeRules(ctx context.Context) error {
 	err := t.checkAgreement(ctx)
 	if errors.Is(err, errRulesDiffer) {
-		return usage.Errorf("%v; nothing was merged; %s", err, rulesDifferAdvice)
+		return usageerr.Errorf("%v; nothing was merged; %s", err, rulesDifferAdvice)
 	}
 	return err
 }

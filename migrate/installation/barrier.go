@@ -8,10 +8,10 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/usage"
 )
 
 // Barrier waits until the stores have every operation that was acknowledged before the call. It waits for the spools, the other
@@ -73,7 +73,7 @@ func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBound
 	case t.onSQLite():
 		return t.folderLogEnds(ctx)
 	case logged:
-		err = usage.Errorf("the service runs at tier %d, and this configuration does not name its log; nothing was changed; "+
+		err = usageerr.Errorf("the service runs at tier %d, and this configuration does not name its log; nothing was changed; "+
 			"give the service's configuration with -c, or a running server with --admin URL", p.Tier)
 	}
 	return topic, ends, err

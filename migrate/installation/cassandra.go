@@ -4,19 +4,19 @@ import (
 	"context"
 
 	"likectl/migrate/internal/backends"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/usage"
 )
 
 func (t *Tier) openCassandra(ctx context.Context) error {
 	c, err := t.Config.CassandraStore()
 	if err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	c.SchemaUp, c.Logger = backends.SchemaUp(t.Config), t.log
 	edges, err := cassandra.Open(ctx, c)
 	if err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	t.opened.Push("cassandra", func(ctx context.Context) error { return backends.CloseWithin(ctx, edges.Close) })
 	t.Stores.Registers, t.Stores.RegistersFound = edges, edges.Connected()

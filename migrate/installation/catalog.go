@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
@@ -12,7 +13,6 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )

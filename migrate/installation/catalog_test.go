@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/installation"
-	"likectl/pkg/journal"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 	"likectl/tiers"
 )
 

@@ -6,13 +6,13 @@ import (
 	"path/filepath"
 
 	"likectl/migrate"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/top"
-	"likectl/pkg/usage"
 )
 
 // RecordsChanges reports whether a configuration needs the change feed, which the top lists also read.
@@ -106,10 +106,10 @@ func (t *Tier) SelectChanges(ctx context.Context, cursor string, only changes.Se
 	if on, err := f.Databases[0].Recording(ctx); err != nil {
 		return page, err
 	} else if !on {
-		return page, usage.Errorf("the store has no change feed; set changes.enabled: true and restart the servers")
+		return page, usageerr.Errorf("the store has no change feed; set changes.enabled: true and restart the servers")
 	}
 	if page, err = f.ReadFiltered(ctx, cursor, likes.MaxPage, filter); errors.Is(err, changes.ErrExpired) {
-		err = usage.Errorf("%w", err)
+		err = usageerr.Errorf("%w", err)
 	}
 	return page, err
 }

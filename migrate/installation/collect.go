@@ -6,9 +6,9 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation/collect"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
-	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
 )
 
@@ -27,9 +27,9 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 	case err != nil:
 		return sum, err
 	case !t.Codec.Items:
-		return sum, usage.Errorf("the items have integer ids, which take no room of their own")
+		return sum, usageerr.Errorf("the items have integer ids, which take no room of their own")
 	case t.Record.Active():
-		return sum, usage.Errorf("ids cannot be collected during a migration; finish it or roll it back first")
+		return sum, usageerr.Errorf("ids cannot be collected during a migration; finish it or roll it back first")
 	}
 
 	// Block slot moves in every region: the scan could miss a row that moves between databases.
@@ -47,7 +47,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		}
 		release, err := region.HoldSlots(ctx)
 		if err != nil {
-			return sum, usage.Mark(err)
+			return sum, usageerr.Mark(err)
 		}
 		defer release()
 	}
@@ -103,7 +103,7 @@ func requireStopped(ctx context.Context, all []collect.Database) error {
 			return err
 		}
 		if len(listed) > 0 {
-			return usage.Errorf("instance %s may be using these ids; stop all instances, or if it is gone for good run `likectl migrate evict '%[1]s' --execute`", listed[0].Name)
+			return usageerr.Errorf("instance %s may be using these ids; stop all instances, or if it is gone for good run `likectl migrate evict '%[1]s' --execute`", listed[0].Name)
 		}
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"likectl/migrate/internal/backlogs"
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/mirror"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"

@@ -15,11 +15,11 @@ import (
 	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/regionsync"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/mirror"
-	"likectl/pkg/usage"
 )
 
 // embeddedRegions runs all regions of an embedded service in one process. The first region owns the data folder and
@@ -81,7 +81,7 @@ func (t *Tier) StartEmbedded(ctx context.Context, s Server) error {
 		}
 	}
 	if err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	return e.restartMirrors(ctx)
 }

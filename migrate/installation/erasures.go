@@ -5,11 +5,11 @@ import (
 
 	"likectl/migrate/internal/derived"
 	"likectl/migrate/internal/remains"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/usage"
 )
 
 // Receipts returns a registry of erasures that issues signed receipts. The secret must be loaded.
@@ -62,7 +62,7 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 
 func (e checkedErasures) prepareMerge(ctx context.Context) error {
 	if e.t.Migration().Active() {
-		return usage.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
+		return usageerr.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
 	}
 	if err := e.t.checkMergeRules(ctx); err != nil {
 		return err

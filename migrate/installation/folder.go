@@ -12,11 +12,11 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/identity"
 	"likectl/pkg/likes"
-	"likectl/pkg/usage"
 )
 
 // RecordFolder records in the data folder that it serves this store. A read-only folder is no reason not to serve.
@@ -90,7 +90,7 @@ func refuseLeftover(cfg config.Config) error {
 	if err != nil || last.Postgres == "" {
 		return err
 	}
-	return usage.Errorf("the data folder %s last served %s, store %s, whose likes are not in the folder; nothing was changed; name that store with -c FILE, "+
+	return usageerr.Errorf("the data folder %s last served %s, store %s, whose likes are not in the folder; nothing was changed; name that store with -c FILE, "+
 		"--dsn or LIKECTL_POSTGRES_DSN, or its server with --admin URL; add --embedded if you mean SQLite in this folder", cfg.Data, last.Postgres, last.ID)
 }
 
@@ -119,7 +119,7 @@ func checkSpoolOwner(ctx context.Context, data, id string) error {
 	if err != nil || waiting == 0 {
 		return err
 	}
-	return usage.Errorf("this is store %s, but the spool in %s has writes for store %s; they are kept; serve that store from this folder "+
+	return usageerr.Errorf("this is store %s, but the spool in %s has writes for store %s; they are kept; serve that store from this folder "+
 		"until the spool is empty, or use another folder with --data; to apply them here instead, delete %s", id, data, last.ID, identity.ServedIn(data))
 }
 

@@ -10,11 +10,11 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/store"
 	stored "likectl/pkg/store/profile"
-	"likectl/pkg/usage"
 )
 
 // This file completes a configuration with what its data folder holds.
@@ -212,7 +212,7 @@ func (t *Tier) atFoldersTier(ctx context.Context, f *Folder, cfg config.Config) 
 		return cfg, err
 	}
 	if config.NeedsOf(f.Tier).Log && !hasLog(cfg.Data) {
-		return cfg, usage.Errorf("the data folder %s is at tier %d, but its log, which may hold acknowledged likes, is elsewhere; nothing was changed; "+
+		return cfg, usageerr.Errorf("the data folder %s is at tier %d, but its log, which may hold acknowledged likes, is elsewhere; nothing was changed; "+
 			"give the service's configuration with -c FILE, or start its server first", cfg.Data, f.Tier)
 	}
 	if cfg.Needs().Registers {

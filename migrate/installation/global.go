@@ -4,13 +4,13 @@ import (
 	"context"
 
 	"likectl/migrate/internal/backends"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/global"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres/globalcounts"
 	"likectl/pkg/store/redis/sketches"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
 )
 
@@ -20,13 +20,13 @@ func OpenGlobal(ctx context.Context, cfg config.Config) (global.GlobalCounts, er
 	case g.DSN != "":
 		s, err := globalcounts.Open(ctx, g.DSN.Reveal())
 		if err != nil {
-			return nil, usage.Mark(err)
+			return nil, usageerr.Mark(err)
 		}
 		return s, nil
 	case g.Keyspace != "":
 		c, err := cfg.CassandraStore()
 		if err != nil {
-			return nil, usage.Mark(err)
+			return nil, usageerr.Mark(err)
 		}
 		c.Keyspace = g.Keyspace
 		return cassandra.OpenGlobal(c, tables.Map(cfg.Regions, func(r config.Region) string { return r.Datacenter })), nil

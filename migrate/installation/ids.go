@@ -5,11 +5,11 @@ import (
 	"os"
 
 	"likectl/migrate/installation/profile"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/spool"
-	"likectl/pkg/usage"
 	"likectl/tiers/tier2"
 )
 
@@ -84,7 +84,7 @@ func HasTextUsers(ctx context.Context, cfg config.Config) bool {
 func Key[T ~int64](ctx context.Context, codec ids.Codec, kind ids.Kind, mode ids.Mode, text string) (T, error) {
 	keys, err := codec.Parse(ctx, kind, mode, text)
 	if err != nil {
-		return 0, usage.Mark(err)
+		return 0, usageerr.Mark(err)
 	}
 	return T(keys[0]), nil
 }

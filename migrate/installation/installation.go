@@ -14,6 +14,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
@@ -29,7 +30,6 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // Target names the service that a command works on.
@@ -79,7 +79,7 @@ type Access interface {
 // Open connects to the admin listener if at.Admin is set. Otherwise it opens the stores.
 func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 	if at.Admin != "" && o.Replica {
-		return nil, usage.Errorf("--replica reads the databases directly, not through a server; give the service's configuration with -c, and no --admin")
+		return nil, usageerr.Errorf("--replica reads the databases directly, not through a server; give the service's configuration with -c, and no --admin")
 	}
 	if at.Admin != "" {
 		return at.connect(ctx)
@@ -212,7 +212,7 @@ func (in *Installation) Item(ctx context.Context, mode ids.Mode, text string) (l
 	name, id, _ := strings.Cut(text, ":")
 	t, known := in.Types.Type(name)
 	if !known || id == "" {
-		return likes.Item{}, usage.Errorf("%q is not an item: want TYPE:ID with one of the types %s", text, strings.Join(in.Types.Names(), ", "))
+		return likes.Item{}, usageerr.Errorf("%q is not an item: want TYPE:ID with one of the types %s", text, strings.Join(in.Types.Names(), ", "))
 	}
 	key, err := Key[likes.ItemID](ctx, in.IDs, ids.Items, mode, id)
 	return likes.Item{Type: t, ID: key}, err

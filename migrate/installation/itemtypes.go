@@ -8,18 +8,18 @@ import (
 	"slices"
 	"strings"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // RenameType renames an item type in the store. The type keeps its number, and therefore its likes. It first
 // calls opened with the store's name.
 func RenameType(ctx context.Context, cfg config.Config, from, to string, opened func(store string)) (err error) {
 	if _, err := likes.NewItemTypes(map[string]likes.ItemType{to: 1}); err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	cfg.Items.Types = nil // ignore the configured types, which may use the old or the new name
 	t, err := OpenTier(ctx, cfg, Options{KeepBacklog: true})
@@ -36,7 +36,7 @@ func RenameType(ctx context.Context, cfg config.Config, from, to string, opened 
 	case err != nil:
 		return err
 	case stored[from] == 0 || stored[to] != 0:
-		return usage.Errorf("the store has the item types %v; name one of them, and then an unused name; nothing was changed", slices.Sorted(maps.Keys(stored)))
+		return usageerr.Errorf("the store has the item types %v; name one of them, and then an unused name; nothing was changed", slices.Sorted(maps.Keys(stored)))
 	default:
 		return t.Tables()[0].Write(ctx, tables.Batch{Table: tables.ItemTypes, Put: []tables.Row{{N: [9]int64{int64(stored[from])}, Bytes: to}}})
 	}

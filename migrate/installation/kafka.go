@@ -11,6 +11,7 @@ import (
 	"likectl/migrate/internal/backends"
 	"likectl/migrate/internal/topics"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
 	"likectl/pkg/identity"
@@ -19,7 +20,6 @@ import (
 	"likectl/pkg/store/kafka"
 	kafkastandin "likectl/pkg/store/kafka/standin"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/usage"
 )
 
 // logConfig returns the log's configuration. If no brokers are configured, it starts the in-process substitute for Kafka.
@@ -87,7 +87,7 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 		return err
 	}
 	if r.Active() {
-		return usage.Errorf("a migration is under way, and may close topic %s; nothing was changed; finish it or roll it back first", cfg.Kafka.Topic)
+		return usageerr.Errorf("a migration is under way, and may close topic %s; nothing was changed; finish it or roll it back first", cfg.Kafka.Topic)
 	}
 	if err := refuseRetired(&r, cfg.Kafka.Topic); err != nil {
 		return err
@@ -111,7 +111,7 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 // refuseRetired fails if a migration has closed the topic.
 func refuseRetired(r *migrate.Record, topic string) error {
 	if slices.Contains(r.Retired, topic) {
-		return usage.Errorf("a migration has closed topic %s; nothing was changed; give the configuration that the service runs with now", topic)
+		return usageerr.Errorf("a migration has closed topic %s; nothing was changed; give the configuration that the service runs with now", topic)
 	}
 	return nil
 }
@@ -171,7 +171,7 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 
 	log, err := kafka.Open(ctx, c)
 	if err != nil {
-		return s, usage.Mark(err)
+		return s, usageerr.Mark(err)
 	}
 	t.opened.Push("log "+c.Topic, func(context.Context) error { return log.Close() })
 	if t.Stores.Log == nil { // otherwise the backend's name already includes the log

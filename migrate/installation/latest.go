@@ -8,12 +8,12 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/internal/backends"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/usage"
 )
 
 var _ listing.ByTime = (*cassandra.Store)(nil)
@@ -35,7 +35,7 @@ func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
 	for _, db := range t.Postgres {
 		// Ignore errors: an outage is reported through the degradation mode.
 		if indexed, err := db.IndexedByTime(ctx); err == nil && !indexed {
-			return nil, usage.Errorf("%s lacks the index that lists.latest_likers needs; nothing was changed; run `%s`", t.Backend, backends.SchemaUp(t.Config))
+			return nil, usageerr.Errorf("%s lacks the index that lists.latest_likers needs; nothing was changed; run `%s`", t.Backend, backends.SchemaUp(t.Config))
 		}
 	}
 	return byDatabase{t}, nil

@@ -8,9 +8,9 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/spool"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/sqlite/folderfile"

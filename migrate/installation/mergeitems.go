@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
 	"likectl/pkg/itemmerge"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"

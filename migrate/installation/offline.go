@@ -8,9 +8,9 @@ import (
 
 	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/telemetry"
-	"likectl/pkg/usage"
 )
 
 // When no server runs on a data folder, nothing applies its spool and its log, or copies changes between its
@@ -120,7 +120,7 @@ func runOffline(ctx context.Context, cfg config.Config) (*Tier, error) {
 	err = first.StartEmbedded(ctx, nil)
 	own := first.embeddedTier(cfg.Region)
 	if err != nil || own == nil {
-		return first.OrClose(ctx, cmp.Or(err, usage.Errorf("the data folder has no region %s", cfg.Region)))
+		return first.OrClose(ctx, cmp.Or(err, usageerr.Errorf("the data folder has no region %s", cfg.Region)))
 	}
 	own.offline.Push("regions", func(ctx context.Context) error { return first.opened.Close(ctx, first.log) })
 	return own, nil

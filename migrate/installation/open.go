@@ -13,10 +13,10 @@ import (
 	"likectl/migrate/installation/profile"
 	"likectl/migrate/internal/storecheck"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/identity"
-	"likectl/pkg/usage"
 	"likectl/tiers"
 )
 
@@ -53,7 +53,7 @@ type Options struct {
 func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) {
 	first, err := followCleanedFolder(cfg, o)
 	if err != nil {
-		return nil, usage.Mark(err)
+		return nil, usageerr.Mark(err)
 	}
 	if missing := RequireStore(first); missing != nil {
 		if err := refuseLeftover(cfg); err != nil {

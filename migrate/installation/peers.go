@@ -9,9 +9,9 @@ import (
 	"likectl/migrate/internal/peers"
 	"likectl/migrate/regionsync"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/tiers/tier5"
 )
 

@@ -1,10 +1,10 @@
 package installation
 
 import (
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/visibility"
 )
 
 // Records returns the table in which the tier keeps the text ids, visibility and counts of items.

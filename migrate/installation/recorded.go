@@ -10,11 +10,11 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	stored "likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // An API server runs with its own rules and records them, but must state every setting that the store has recorded.
@@ -115,7 +115,7 @@ func (t *Tier) followRules(ctx context.Context) error {
 	if t.Record.Committed() {
 		t.Base = t.Config
 	}
-	return usage.Mark(err)
+	return usageerr.Mark(err)
 }
 
 // isServer reports whether `likectl serve` has opened the tier. Commands can run a tier too, but register nothing then.

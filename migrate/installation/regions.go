@@ -9,11 +9,11 @@ import (
 
 	"likectl/migrate/internal/peers"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/global"
 	"likectl/pkg/mirror"
-	"likectl/pkg/usage"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
@@ -95,5 +95,5 @@ func (t *Tier) followTopology(ctx context.Context) error {
 		t.log.Warn("the configuration lacks the home region, and does not change it; if that region is lost, run `likectl regions promote NAME --lost`", "home", home)
 	}
 	t.opened.Go(ctx, "topology", func(ctx context.Context) { regions.Run(ctx, t.options.Serve && t.Config.Has(config.RoleAggregator)) })
-	return usage.Mark(err)
+	return usageerr.Mark(err)
 }

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"likectl/migrate/regionsync"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
-	"likectl/pkg/lifecycle"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/telemetry"
 	"likectl/tiers/tier5"

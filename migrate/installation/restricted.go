@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"likectl/migrate"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // DiagnoseRestrictions warns if the servers cannot list all restricted items. Other checks report a store that cannot be read.

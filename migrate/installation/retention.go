@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"likectl/migrate/internal/backends"
+	"likectl/pkg/base/progress"
+	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/config"
-	"likectl/pkg/progress"
-	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/kafka"
 )

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"time"
 
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/httpapi"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
-	"likectl/pkg/retry"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
 )

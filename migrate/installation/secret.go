@@ -5,11 +5,11 @@ import (
 	"errors"
 	"io/fs"
 
+	"likectl/pkg/base/retry"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/usage"
 )
 
 // LoadSecret loads the secret from the data folder, or creates it there. It fails if the other instances use a different
@@ -58,7 +58,7 @@ func (t *Tier) claimSecret(ctx context.Context, adopt bool, advice string) error
 	// Retry, because a database is often slow while many instances start.
 	err := retry.Do(ctx, func() error { return t.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), adopt) })
 	if errors.Is(err, postgres.ErrOtherSecret) {
-		return usage.Errorf("%s: %w than %s, so %s", t.Backend, err, datadir.SecretSource(t.Config.Data), advice)
+		return usageerr.Errorf("%s: %w than %s, so %s", t.Backend, err, datadir.SecretSource(t.Config.Data), advice)
 	}
 	return err
 }
@@ -70,7 +70,7 @@ func (t *Tier) RequireSecret(ctx context.Context) error {
 	}
 	secret, err := datadir.LoadSecret(t.Config.Data)
 	if errors.Is(err, fs.ErrNotExist) {
-		return usage.Errorf("receipts are signed with the secret of the instances on %s: %w", t.Backend, err)
+		return usageerr.Errorf("receipts are signed with the secret of the instances on %s: %w", t.Backend, err)
 	}
 	if err != nil {
 		return err

@@ -7,11 +7,11 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/internal/topics"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	stored "likectl/pkg/store/profile"
 	"likectl/pkg/store/servable"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // This file decides whether this process may use its store. Package servable judges what the store has recorded. The
@@ -120,7 +120,7 @@ func (t *Tier) checkSpoolIsRead(ctx context.Context) error {
 	if err != nil || waiting == 0 {
 		return err
 	}
-	return usage.Errorf("the spool in %s has acknowledged operations (%d), which tier 1 would miss; they are kept; run `%s`, or the server "+
+	return usageerr.Errorf("the spool in %s has acknowledged operations (%d), which tier 1 would miss; they are kept; run `%s`, or the server "+
 		"that has left them, until likectl_spool_operations is 0; or serve another folder with --data", t.Config.Data, waiting, t.serveAt(2))
 }
 
@@ -137,7 +137,7 @@ func (t *Tier) checkLogIsRead(ctx context.Context) error {
 	if err != nil || waiting == 0 {
 		return err
 	}
-	return usage.Errorf("the log of tier 3 has acknowledged operations (%d), which tier %d would miss; they are kept; run `%s`, configured as it was, "+
+	return usageerr.Errorf("the log of tier 3 has acknowledged operations (%d), which tier %d would miss; they are kept; run `%s`, configured as it was, "+
 		"until likectl_log_lag_records stays at 0", waiting, t.Config.Tier, t.serveAt(logTier))
 }
 
@@ -154,5 +154,5 @@ func (t *Tier) serveAt(tier int) string {
 	if cfg.Postgres.DSN == "" {
 		name += " --embedded"
 	}
-	return name + " --data " + usage.Quoted(cfg.Data)
+	return name + " --data " + usageerr.Quoted(cfg.Data)
 }

@@ -14,11 +14,11 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // The configuration decides which tier a process opens. Once the service has been migrated, the
@@ -65,12 +65,12 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 			t.log.Debug("the record of the migration was not passed on", "error", err)
 		}
 		moved, err := t.movedConfig(ctx, own)
-		return cmp.Or[error](usage.Mark(err), &reopenError{moved})
+		return cmp.Or[error](usageerr.Mark(err), &reopenError{moved})
 	}
 
 	missesDirectWrites := t.Record.Active() && (t.Record.Copies() || t.Record.Repartitions())
 	if missesDirectWrites && !t.options.Serve && !t.options.Migrate {
-		return usage.Errorf("a migration to %v is under way, and would miss what a command writes to the store directly; "+
+		return usageerr.Errorf("a migration to %v is under way, and would miss what a command writes to the store directly; "+
 			"go through a running server with --admin URL, or end it first: see `likectl migrate status`; nothing was changed", t.Record.Side(migrate.Target))
 	}
 	t.Side = side
@@ -154,7 +154,7 @@ func (t *Tier) refuseLostHandover(ctx context.Context, next *Tier) error {
 }
 
 func lostHandover(database, data string) error {
-	return usage.Errorf("%s has lost the end of the migration from the data folder %s, as after a failover or a restore, so %w; nothing was changed; "+
+	return usageerr.Errorf("%s has lost the end of the migration from the data folder %s, as after a failover or a restore, so %w; nothing was changed; "+
 		"the old likes.db has all likes up to the cutover; see docs/migrate.md#a-target-that-lost-its-cutover", database, data, errLostHandover)
 }
 
@@ -212,8 +212,8 @@ func (t *Tier) SetCached(ctx context.Context, cached bool) error {
 }
 
 // StartProbes starts to watch the backends, until the tier closes.
-func (t *Tier) StartProbes(ctx context.Context, log *slog.Logger) (*ladder.Monitor, error) {
-	l, err := ladder.StartMonitor(ctx, ladder.MonitorConfig{Settle: ladder.Settle, Spool: t.Spool, Log: log}, t.Backends...)
+func (t *Tier) StartProbes(ctx context.Context, log *slog.Logger) (*breaker.Monitor, error) {
+	l, err := breaker.StartMonitor(ctx, breaker.MonitorConfig{Settle: breaker.Settle, Spool: t.Spool, Log: log}, t.Backends...)
 	if err != nil {
 		return nil, err
 	}

@@ -9,23 +9,23 @@ import (
 	"likectl/migrate/installation/profile"
 	"likectl/migrate/internal/backends"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/placement"
 	"likectl/pkg/slots"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
 )
 
 // OpenSlots returns a slot mover and the names of the configured databases. It also opens Kafka if log is true.
 func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover, names []string, closeAll func(context.Context) error, err error) {
 	if len(cfg.Regions) > 0 && cfg.Region == "" {
-		return nil, nil, nil, usage.Errorf("each region has its own slots; name one of %v with --region", cfg.RegionNames())
+		return nil, nil, nil, usageerr.Errorf("each region has its own slots; name one of %v with --region", cfg.RegionNames())
 	}
 	if !cfg.Needs().Log || cfg.Postgres.DSN == "" {
-		return nil, nil, nil, usage.Errorf("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
+		return nil, nil, nil, usageerr.Errorf("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
 	}
 
 	t := newTier(cfg, Options{})
@@ -71,7 +71,7 @@ func checkMayMoveSlots(ctx context.Context, cfg config.Config, first *postgres.S
 		return err
 	}
 	if r.Active() {
-		return usage.Errorf("slots cannot be moved during a migration; nothing was changed; finish it or roll it back first")
+		return usageerr.Errorf("slots cannot be moved during a migration; nothing was changed; finish it or roll it back first")
 	}
 	if err := refuseRetired(&r, m.Topic); err != nil { // the move would miss the likes in the topic that serves
 		return err
@@ -79,7 +79,7 @@ func checkMayMoveSlots(ctx context.Context, cfg config.Config, first *postgres.S
 
 	// Moving slots with the configuration of another tier would lose the counts.
 	if _, err := placement.CheckPlacement(ctx, cfg, first, first, false); err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func CheckSpread(ctx context.Context, m *slots.Mover, cfg config.Config) error {
 	case err != nil:
 		return err
 	case r.Active():
-		return usage.Errorf("items cannot be spread during a migration; nothing was changed; finish it or roll it back first")
+		return usageerr.Errorf("items cannot be spread during a migration; nothing was changed; finish it or roll it back first")
 	}
 	return CheckRegions(ctx, m, cfg)
 }
@@ -108,23 +108,23 @@ func CheckRegions(ctx context.Context, m *slots.Mover, cfg config.Config) error 
 	case err != nil || pending != nil:
 		return err
 	case !cfg.Needs().Regions && (len(p.Regions) > 0 || len(topology.Regions) > 1):
-		return usage.Errorf("these databases are one region of tier 5; give the configuration that lists all regions; nothing was changed")
+		return usageerr.Errorf("these databases are one region of tier 5; give the configuration that lists all regions; nothing was changed")
 	case !cfg.Needs().Regions:
 		return nil
 	case !topology.Has(cfg.Region):
-		return usage.Errorf("region %s has not served with this version of likectl; start its instances first; nothing was changed", cfg.Region)
+		return usageerr.Errorf("region %s has not served with this version of likectl; start its instances first; nothing was changed", cfg.Region)
 	}
 	for _, name := range topology.Regions {
 		other, err := sides.Region(cfg, topology, name)
 		if err != nil {
-			return usage.Errorf("%v; nothing was changed", err)
+			return usageerr.Errorf("%v; nothing was changed", err)
 		}
 		t, err := OpenStores(ctx, other, sides.Databases, nil)
 		if err != nil {
 			return err
 		}
 		if err := errors.Join(migrate.RequireReady(ctx, t.Registry(), cfg.Regions[cfg.RegionNumber()]), t.Close(ctx)); err != nil {
-			return usage.Mark(fmt.Errorf("region %s: %w", name, err))
+			return usageerr.Mark(fmt.Errorf("region %s: %w", name, err))
 		}
 	}
 	return nil

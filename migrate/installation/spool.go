@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"likectl/migrate/internal/backlogs"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/datadir"
 	"likectl/pkg/spool"
-	"likectl/pkg/usage"
 )
 
 func (t *Tier) openSpool(ctx context.Context) error {
@@ -19,7 +19,7 @@ func (t *Tier) openSpool(ctx context.Context) error {
 		MaxEntries: t.Config.Spool.MaxEntries, MaxBytes: int64(t.Config.Spool.MaxBytes), Log: t.log,
 	})
 	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
-		return usage.Errorf("the spool in the data folder %s is another instance's: %w; from tier 2 on each instance needs a data folder "+
+		return usageerr.Errorf("the spool in the data folder %s is another instance's: %w; from tier 2 on each instance needs a data folder "+
 			"of its own, with a copy of the secret or LIKECTL_SECRET: --data DIR", t.Config.Data, err)
 	}
 	if err != nil {

@@ -7,9 +7,9 @@ import (
 	"likectl/migrate/internal/backends"
 	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
-	"likectl/pkg/usage"
 	"likectl/tiers"
 )
 
@@ -225,7 +225,7 @@ func (t *Tier) startTier(ctx context.Context, upstream *backlogs.Upstream) error
 	}
 	tier, err := tiers.Open(ctx, t.Config, t.Stores, o)
 	if err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	t.Tier = tier
 	t.opened.Push("tier", tier.Close)

@@ -7,12 +7,12 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/internal/topics"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/identity"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/usage"
 )
 
 func (t *Tier) topicUser(ctx context.Context) (topics.TopicUser, error) {
@@ -43,7 +43,7 @@ func (t *Tier) confirmTopic(ctx context.Context) error {
 // AdoptTopic lets the configured store use its topic although that has records of another store.
 func AdoptTopic(ctx context.Context, cfg config.Config) error {
 	if !cfg.Needs().Log {
-		return usage.Errorf("tier %d has no topic; nothing was changed; give the service's configuration with -c", cfg.Tier)
+		return usageerr.Errorf("tier %d has no topic; nothing was changed; give the service's configuration with -c", cfg.Tier)
 	}
 	return withDatabases(ctx, cfg, Options{}, func(t *Tier) error {
 		return topics.TopicClaim{Adopted: cfg.Kafka.Topic, AdoptedAt: time.Now().UTC()}.Save(ctx, t.Tables()[0])

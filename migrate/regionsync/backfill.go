@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/migrate/internal/ranges"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/mirror"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"likectl/migrate"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/mirror"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"
 	"likectl/pkg/store/tables"

@@ -11,8 +11,8 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/internal/ranges"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/mirror"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"likectl/migrate/internal/ranges"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"

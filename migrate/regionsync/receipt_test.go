@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/internal/copies"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/changes"
 	"likectl/pkg/erase"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"

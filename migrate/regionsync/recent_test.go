@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/support/longtest"
 	"likectl/tiers/tier5"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"likectl/migrate/internal/ranges"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/tiers/tier5"
 )
 

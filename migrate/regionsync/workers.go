@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/pace"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/mirror"
-	"likectl/pkg/pace"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/tiers/tier5"
 )

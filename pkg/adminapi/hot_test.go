@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/auth"
 	"likectl/pkg/adminapi"
-	"likectl/pkg/auth"
 	"likectl/pkg/hot"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"

@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"time"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/erase"
 	"likectl/pkg/hot"
 	"likectl/pkg/ids"

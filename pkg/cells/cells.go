@@ -21,8 +21,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/coalesce"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/batch/coalesce"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/store"
 )
 
@@ -39,7 +39,7 @@ const (
 // Cache is the client. It is safe for concurrent use.
 type Cache struct {
 	cells  store.Cells
-	guard  ladder.Breaker
+	guard  breaker.Breaker
 	told   Observer
 	gets   *coalesce.Reader[store.CellKey, store.Cell]
 	prefix [8]byte       // random prefix of this instance's lease ids
@@ -47,8 +47,8 @@ type Cache struct {
 }
 
 // New returns a client of c. Both guard (the circuit breaker) and told (the metrics callback) may be nil.
-func New(c store.Cells, guard ladder.Breaker, told Observer) *Cache {
-	cache := &Cache{cells: c, guard: ladder.OrTrusted(guard), told: told}
+func New(c store.Cells, guard breaker.Breaker, told Observer) *Cache {
+	cache := &Cache{cells: c, guard: breaker.OrTrusted(guard), told: told}
 	cache.gets = SharedReader(func(ctx context.Context, keys []store.CellKey, out []store.Cell) error {
 		Read(ctx, cache.guard, out, func(ctx context.Context) { c.Get(ctx, keys, out) })
 		return nil // errors are reported per entry
@@ -195,7 +195,7 @@ func (c *Cache) observe(kind string, n, failed int, began time.Time) {
 //
 // The breaker treats the request as failed only if every entry failed, because a partial failure may mean that just one
 // cluster node is down.
-func Ask(ctx context.Context, guard ladder.Breaker, errs []error, call func(context.Context)) (asked bool, failed int) {
+func Ask(ctx context.Context, guard breaker.Breaker, errs []error, call func(context.Context)) (asked bool, failed int) {
 	err := guard.Do(ctx, func(ctx context.Context) error {
 		asked = true
 		call(ctx)
@@ -220,7 +220,7 @@ func Ask(ctx context.Context, guard ladder.Breaker, errs []error, call func(cont
 }
 
 // Read is like Ask, for a call that returns cache entries.
-func Read(ctx context.Context, guard ladder.Breaker, out []store.Cell, call func(context.Context)) {
+func Read(ctx context.Context, guard breaker.Breaker, out []store.Cell, call func(context.Context)) {
 	err := guard.Do(ctx, func(ctx context.Context) error {
 		call(ctx)
 		var last error

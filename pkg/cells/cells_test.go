@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/cells"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
@@ -82,7 +82,7 @@ func (w *watcher) Do(ctx context.Context, step func(context.Context) error) erro
 	return err
 }
 
-var _ ladder.Breaker = (*watcher)(nil)
+var _ breaker.Breaker = (*watcher)(nil)
 
 // round records one hook call.
 type round struct {

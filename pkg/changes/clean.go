@@ -7,9 +7,9 @@ import (
 
 	"github.com/dchest/siphash"
 
+	"likectl/pkg/base/pace"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/pace"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )

@@ -15,14 +15,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/ids"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // Database is one of a service's SQL databases.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"likectl/pkg/bounded"
+	"likectl/pkg/base/fileio"
 )
 
 var (
@@ -20,7 +20,7 @@ func (h Webhook) Headers() (http.Header, error) {
 	if h.HeadersFile == "" {
 		return headers, nil
 	}
-	text, err := bounded.ReadText(h.HeadersFile)
+	text, err := fileio.ReadText(h.HeadersFile)
 	if err != nil {
 		return nil, err
 	}

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/lifecycle"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )

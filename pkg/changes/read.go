@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"time"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // Change is a like or an unlike, as consumers get it.

@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"likectl/pkg/lifecycle"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/clock"
-	"likectl/pkg/pace"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/base/pace"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )

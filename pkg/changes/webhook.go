@@ -17,10 +17,10 @@ import (
 	"strings"
 	"time"
 
-	"likectl/pkg/bounded"
+	"likectl/pkg/base/fileio"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/internal/websign"
-	"likectl/pkg/lifecycle"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/outbox"
 )
 
@@ -68,7 +68,7 @@ func (h Webhook) host() string {
 
 // Secrets reads the signing keys.
 func (h Webhook) Secrets() (keys [][]byte, err error) {
-	text, err := bounded.ReadText(h.SecretFile)
+	text, err := fileio.ReadText(h.SecretFile)
 	if err != nil {
 		return nil, err
 	}

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"sync"
 
-	"likectl/pkg/lifecycle"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/usage"
 )
 
 // Config holds the server's address and the caller's credentials.
@@ -119,7 +119,7 @@ func (c *Client) describe(ctx context.Context) (err error) {
 func baseURL(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return "", likes.Errorf(likes.ErrInvalid, "%q is not the address of an API: want one like http://127.0.0.1:8080", usage.Redact(text))
+		return "", likes.Errorf(likes.ErrInvalid, "%q is not the address of an API: want one like http://127.0.0.1:8080", usageerr.Redact(text))
 	}
 	return strings.TrimRight(u.Scheme+"://"+u.Host+u.EscapedPath(), "/"), nil
 }

@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/client"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 )
 
 func TestAUserWritesAndReads(t *testing.T) {
@@ -319,7 +319,7 @@ func TestEveryCodeOfAnEntryHasItsKind(t *testing.T) {
 }
 
 func TestARefusedCallerIsToldWhenToTryAgain(t *testing.T) {
-	limiter, err := limit.New("like", 10, limit.Limit{Max: 1, Window: time.Hour})
+	limiter, err := ratelimit.New("like", 10, ratelimit.Limit{Max: 1, Window: time.Hour})
 	require.NoError(t, err)
 	f := newFixture(t, func(c *httpapi.Config) { c.Rates.Like = limiter })
 	c := f.as(6)

@@ -6,7 +6,7 @@ import (
 	"net/http/httptest"
 	"time"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/version"

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/client"
 	"likectl/pkg/likes"
 )

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"likectl/pkg/abuse"
-	"likectl/pkg/limit"
-	"likectl/pkg/outside"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/httpcall"
+	"likectl/pkg/access/ratelimit"
 )
 
 // Abuse configures the rules against fake likes. All are off by default.
@@ -65,7 +65,7 @@ func (a *Abuse) check(report func(ok bool, key, want string), request time.Durat
 		if len(list) == 0 {
 			continue // an empty list means no limit
 		}
-		if err := limit.Check(limits(list)); err != nil {
+		if err := ratelimit.Check(limits(list)); err != nil {
 			report(false, "abuse.velocity."+key, err.Error())
 		}
 	}
@@ -88,7 +88,7 @@ func (a *Abuse) check(report func(ok bool, key, want string), request time.Durat
 func (a *Abuse) scorer() abuse.Scorer {
 	s := a.Scorer
 	return abuse.Scorer{
-		Endpoint:   outside.Endpoint{URL: s.URL, TokenFile: s.TokenFile, Timeout: s.Timeout, MaxInFlight: s.MaxInFlight},
+		Endpoint:   httpcall.Endpoint{URL: s.URL, TokenFile: s.TokenFile, Timeout: s.Timeout, MaxInFlight: s.MaxInFlight},
 		FailClosed: s.OnError == "refuse",
 	}
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/abuse"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/httpcall"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
-	"likectl/pkg/outside"
 )
 
 func TestNothingAgainstAbuseIsOnByDefault(t *testing.T) {
@@ -48,15 +48,15 @@ abuse:
 	require.NoError(t, err)
 	require.Equal(t, abuse.Config{
 		Velocity: abuse.Velocity{
-			UserOwner: []limit.Limit{{Max: 20, Window: time.Minute}},
-			Item:      []limit.Limit{{Max: 3000, Window: time.Minute}, {Max: 9000, Window: time.Hour}},
-			IP:        []limit.Limit{{Max: 300, Window: time.Minute}},
-			Device:    []limit.Limit{{Max: 60, Window: time.Minute}},
+			UserOwner: []ratelimit.Limit{{Max: 20, Window: time.Minute}},
+			Item:      []ratelimit.Limit{{Max: 3000, Window: time.Minute}, {Max: 9000, Window: time.Hour}},
+			IP:        []ratelimit.Limit{{Max: 300, Window: time.Minute}},
+			Device:    []ratelimit.Limit{{Max: 60, Window: time.Minute}},
 			MaxKeys:   77,
 		},
 		List: "list.txt", SlowFactor: 4, Batch: true, Refresh: 9 * time.Second,
 		Scorer: abuse.Scorer{
-			Endpoint:   outside.Endpoint{URL: "http://127.0.0.1:9/score", TokenFile: "t", Timeout: 20 * time.Millisecond, MaxInFlight: 3},
+			Endpoint:   httpcall.Endpoint{URL: "http://127.0.0.1:9/score", TokenFile: "t", Timeout: 20 * time.Millisecond, MaxInFlight: 3},
 			FailClosed: true,
 		},
 	}, cfg.Guard())

@@ -10,10 +10,10 @@ import (
 
 	"github.com/go-viper/mapstructure/v2"
 
+	"likectl/pkg/access/httpcall"
 	"likectl/pkg/changes"
 	"likectl/pkg/internal/defaults"
 	"likectl/pkg/likes"
-	"likectl/pkg/outside"
 )
 
 // Changes configures the change feed.
@@ -59,9 +59,9 @@ func (h Webhook) Filter(cs Counters) (*changes.Filter, error) {
 }
 
 func (h Webhook) checkURL() error {
-	err := outside.CheckURL(h.URL)
+	err := httpcall.CheckURL(h.URL)
 	if rest, plain := strings.CutPrefix(h.URL, "http://"); err != nil && plain {
-		if err = outside.CheckURL("https://" + rest); err == nil && !h.AllowHTTP {
+		if err = httpcall.CheckURL("https://" + rest); err == nil && !h.AllowHTTP {
 			return errors.New("want https, except on this machine; in a network that you trust, add allow_http: true")
 		}
 	}

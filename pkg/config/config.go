@@ -8,7 +8,7 @@ package config
 import (
 	"time"
 
-	"likectl/pkg/batch"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/erase"
 	"likectl/pkg/internal/defaults"
 )

@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/viper"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 )
 
 const (
@@ -448,7 +448,7 @@ func TestLimits(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("::1/128")}, proxies)
 	buckets := got.Limits.Buckets()
-	require.Equal(t, []limit.Limit{{Max: 30, Window: time.Minute}, {Max: 1000, Window: 24 * time.Hour}}, buckets["like"])
+	require.Equal(t, []ratelimit.Limit{{Max: 30, Window: time.Minute}, {Max: 1000, Window: 24 * time.Hour}}, buckets["like"])
 	require.Len(t, buckets, 8, "services are not limited")
 
 	for _, bucket := range []string{"like", "unlike", "save", "unsave", "view", "share", "ip", "service"} {

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"strings"
 
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 )
 
 // bucket holds the rate limits for one kind of request, such as "like" or "view".
@@ -34,7 +34,7 @@ func (l *Limits) check(report func(ok bool, key, want string)) {
 		if (b.name == "service" || b.name == "new_item") && len(*b.limits) == 0 {
 			continue // an empty list means no limit
 		}
-		if err := limit.Check(limits(*b.limits)); err != nil {
+		if err := ratelimit.Check(limits(*b.limits)); err != nil {
 			report(false, "limits."+b.name, err.Error())
 		}
 	}
@@ -44,8 +44,8 @@ func (l *Limits) check(report func(ok bool, key, want string)) {
 }
 
 // Buckets returns the rate limits by bucket name. It omits buckets that have no limits.
-func (l *Limits) Buckets() map[string][]limit.Limit {
-	buckets := make(map[string][]limit.Limit)
+func (l *Limits) Buckets() map[string][]ratelimit.Limit {
+	buckets := make(map[string][]ratelimit.Limit)
 	for _, b := range l.buckets() {
 		if len(*b.limits) > 0 {
 			buckets[b.name] = limits(*b.limits)
@@ -54,10 +54,10 @@ func (l *Limits) Buckets() map[string][]limit.Limit {
 	return buckets
 }
 
-func limits(list []Limit) []limit.Limit {
-	out := make([]limit.Limit, len(list))
+func limits(list []Limit) []ratelimit.Limit {
+	out := make([]ratelimit.Limit, len(list))
 	for i, l := range list {
-		out[i] = limit.Limit{Max: l.Limit, Window: l.Window, Burst: l.Burst}
+		out[i] = ratelimit.Limit{Max: l.Limit, Window: l.Window, Burst: l.Burst}
 	}
 	return out
 }

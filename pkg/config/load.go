@@ -15,10 +15,9 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/spf13/viper"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/erase"
 	"likectl/pkg/httpapi"
-	"likectl/pkg/internal/secretfile/secretenv"
 	"likectl/pkg/likes"
 )
 
@@ -328,7 +327,7 @@ const maxStopDelay = 5 * time.Minute
 const maxRefresh = 24 * time.Hour
 
 // Second returns the bytes of auth.second_secret, or nil if there is none.
-func (a Auth) Second() []byte { return secretenv.ParseSecret(a.SecondSecret.Reveal()) }
+func (a Auth) Second() []byte { return auth.ParseSecret(a.SecondSecret.Reveal()) }
 
 // Sources converts the entries of auth.keys to [auth.Source] values. If any are invalid, it returns an ErrInvalid
 // error that names each such entry and the setting at fault.

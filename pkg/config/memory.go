@@ -1,6 +1,6 @@
 package config
 
-import "likectl/pkg/internal/memlimit"
+import "likectl/pkg/base/cache/memlimit"
 
 // MemoryBudget returns the bytes that Go may use: the lower of GOMEMLIMIT and four fifths of the container's or machine's
 // memory. The last fifth is for the program's code, sockets and SQLite. Without either limit, it returns math.MaxInt64.

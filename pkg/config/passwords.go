@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"likectl/pkg/usage"
+	"likectl/pkg/base/usageerr"
 )
 
 // removeMisplacedPasswords redacts and reports each password in a key that is not a [Secret]. The values of such keys
@@ -27,7 +27,7 @@ func redactValue(key string, v reflect.Value) bool {
 	if v.Kind() == reflect.String && v.Type() != reflect.TypeFor[Secret]() {
 		text = v.String()
 	}
-	hidden := usage.Redact(text)
+	hidden := usageerr.Redact(text)
 	switch {
 	case hidden == text, takesURL(key) && isWebURL(text):
 		return false
@@ -71,5 +71,5 @@ func redactKey(key string) string { return valueInKey.ReplaceAllString(key, "${1
 var quotedContent = regexp.MustCompile("(?s)`.*`|(anchor |map key: )[^;]*")
 
 func redactParseError(err error) string {
-	return usage.Redact(quotedContent.ReplaceAllString(err.Error(), "${1}[redacted]"))
+	return usageerr.Redact(quotedContent.ReplaceAllString(err.Error(), "${1}[redacted]"))
 }

@@ -6,8 +6,8 @@ import (
 	"net"
 	"os"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/datadir"
-	"likectl/pkg/usage"
 )
 
 // InPod reports whether this process runs in Kubernetes, where some advice differs.
@@ -69,7 +69,7 @@ func (c Config) CheckNewStore() error {
 	if _, err := os.Stat(datadir.DatabaseIn(c.Data)); !errors.Is(err, fs.ErrNotExist) {
 		return nil // opening the file reports any other error
 	}
-	return usage.Errorf("no store was made in %s, because %s", c.Data, doubt)
+	return usageerr.Errorf("no store was made in %s, because %s", c.Data, doubt)
 }
 
 // CheckNewStoreOfCommand is [Config.CheckNewStore] for a command. It goes only by DATABASE_URL, because a variable such as

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"log/slog"
 
-	"likectl/pkg/abuse"
-	"likectl/pkg/auth"
-	"likectl/pkg/visibility"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
 )
 
 // Preflight returns the startup problems that can be detected without a network. It finds files that cannot be used,

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // This file compares a configuration with the settings that a store has recorded. A server must state each of them.
@@ -164,7 +164,7 @@ func (c Config) RequireRecorded(recorded profile.Rules, holder string) error {
 	} else if c.Postgres.DSN == "" {
 		lines = append([]byte("embedded: true\n"), lines...)
 	}
-	return usage.Errorf("%s has settings that this configuration lacks: %s; nothing was changed.\n"+
+	return usageerr.Errorf("%s has settings that this configuration lacks: %s; nothing was changed.\n"+
 		"%s.\nTo turn a setting off, give it another value, such as false or [].\n\n%s",
 		holder, strings.Join(missing, ", "), advice, strings.TrimSpace(string(lines)))
 }

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/likes"
-	"likectl/pkg/usage"
 )
 
 // Target is a configuration that [ForTier] has derived from another.
@@ -50,7 +50,7 @@ func ForTier(file string, tier int, set []string) (Target, error) {
 func hasPassword(value any) bool {
 	switch value := value.(type) {
 	case string:
-		return usage.Redact(value) != value
+		return usageerr.Redact(value) != value
 	case []any:
 		return slices.ContainsFunc(value, hasPassword)
 	case map[string]any:

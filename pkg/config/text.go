@@ -15,7 +15,7 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/spf13/viper"
 
-	"likectl/pkg/internal/secretfile/secretenv"
+	"likectl/pkg/access/auth"
 )
 
 // textProblems reports unknown keys, unknown environment variables, and durations without a unit.
@@ -69,7 +69,7 @@ func strayVariables(env, keys []string) (bad []Problem) {
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")
 		switch {
-		case value == "", name == secretenv.SecretVariable, !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
+		case value == "", name == auth.SecretVariable, !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
 			slices.Contains(known, name), slices.Contains(tests, strings.TrimPrefix(name, envPrefix+"_")), serviceLink.MatchString(e):
 		case slices.ContainsFunc(removedKeys, func(key string) bool { return variableOf(key) == name }):
 			bad = append(bad, Problem{name, "sets nothing; " + adviceForRemoved})

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/internal/tlsfiles"
+	"likectl/pkg/base/fileio"
 	"likectl/pkg/shard"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/redis"
@@ -62,7 +62,7 @@ func (c Config) CassandraStore() (cassandra.Config, error) {
 	}
 	if k.TLS {
 		var err error
-		if out.RenewTLS, err = tlsfiles.RenewingTLS(k.CAFile, k.CertFile, k.KeyFile); err != nil {
+		if out.RenewTLS, err = fileio.RenewingTLS(k.CAFile, k.CertFile, k.KeyFile); err != nil {
 			return out, fmt.Errorf("cassandra.%w", err)
 		}
 		out.TLS = out.RenewTLS()

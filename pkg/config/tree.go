@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/viper"
 	"go.yaml.in/yaml/v3"
 
-	"likectl/pkg/bounded"
+	"likectl/pkg/base/fileio"
 )
 
 // formatOf returns the format of a file: YAML unless its name says otherwise.
@@ -46,7 +46,7 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 	if err != nil {
 		return err
 	}
-	if text, err = bounded.Text(text); err != nil {
+	if text, err = fileio.Text(text); err != nil {
 		return err
 	}
 	if err := decoder.Decode(text, into); err != nil {

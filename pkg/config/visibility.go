@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/pkg/access/httpcall"
 	"likectl/pkg/internal/defaults"
-	"likectl/pkg/outside"
 )
 
 // Visibility configures access checks for items.
@@ -57,7 +57,7 @@ func (v *Visibility) check(report func(ok bool, key, want string), request time.
 	}
 }
 
-// Endpoint converts the section to an [outside.Endpoint].
-func (a Authorizer) Endpoint() outside.Endpoint {
-	return outside.Endpoint{URL: a.URL, TokenFile: a.TokenFile, Timeout: a.Timeout, MaxInFlight: a.MaxInFlight}
+// Endpoint converts the section to an [httpcall.Endpoint].
+func (a Authorizer) Endpoint() httpcall.Endpoint {
+	return httpcall.Endpoint{URL: a.URL, TokenFile: a.TokenFile, Timeout: a.Timeout, MaxInFlight: a.MaxInFlight}
 }

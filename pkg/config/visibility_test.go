@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/httpcall"
 	"likectl/pkg/likes"
-	"likectl/pkg/outside"
 )
 
 func TestVisibility_BadValuesAreRefusedAndNamed(t *testing.T) {
@@ -35,7 +35,7 @@ func TestVisibility_BadValuesAreRefusedAndNamed(t *testing.T) {
 func TestVisibility_AnAuthorizer(t *testing.T) {
 	got, err := Load(write(t, "visibility: {authorizer: {url: \"https://authz.example/decide\", timeout: 1s, token_file: t}}\n"), nil)
 	require.NoError(t, err)
-	require.Equal(t, outside.Endpoint{
+	require.Equal(t, httpcall.Endpoint{
 		URL: "https://authz.example/decide", Timeout: time.Second, TokenFile: "t", MaxInFlight: Default().Visibility.Authorizer.MaxInFlight,
 	}, got.Visibility.Authorizer.Endpoint())
 	require.False(t, got.Items.Registered)

@@ -17,8 +17,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"likectl/pkg/ladder"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/scrape"
 )
 
@@ -46,8 +46,8 @@ type Instance struct {
 	Region  string   `json:"region"`
 	Regions []string `json:"-"`
 	// Migration is nil unless a migration is in progress.
-	Migration *Migration    `json:"migration"`
-	Status    ladder.Status `json:"-"`
+	Migration *Migration     `json:"migration"`
+	Status    breaker.Status `json:"-"`
 	// Admin is the URL of the admin listener, Data is the data folder, and Store holds the command-line flags that
 	// select the backends. The page inserts them into suggested commands, so they must be quoted for a shell.
 	Admin string `json:"-"`
@@ -126,11 +126,11 @@ func (d *Dashboard) Register(mux *http.ServeMux) {
 // state is everything that the page shows. It must match the type in web/state.ts.
 type state struct {
 	Instance
-	Mode     ladder.Mode `json:"mode"`
-	Backends []backend   `json:"backends"`
-	Peers    []peer      `json:"peers"`
-	Findings []finding   `json:"findings"`
-	Notes    []note      `json:"notes"`
+	Mode     breaker.Mode `json:"mode"`
+	Backends []backend    `json:"backends"`
+	Peers    []peer       `json:"peers"`
+	Findings []finding    `json:"findings"`
+	Notes    []note       `json:"notes"`
 	// Interval is the time between two samples. Judged is the recent period that was checked to produce
 	// Findings. Both are in seconds.
 	Interval float64 `json:"interval_s"`

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/scrape"
 	"likectl/pkg/telemetry"
 )
@@ -18,7 +18,7 @@ import (
 func healthy() (Instance, scrape.Signals) {
 	in := Instance{
 		Admin: "http://admin", Data: "data", Store: "-c file", Regions: []string{"us", "eu"}, Migration: &Migration{},
-		Status: ladder.Status{Mode: ladder.Full, Backends: []ladder.BackendStatus{{Name: "redis", Up: true}}},
+		Status: breaker.Status{Mode: breaker.Full, Backends: []breaker.BackendStatus{{Name: "redis", Up: true}}},
 	}
 	return in, scrape.Signals{ // every figure is at its threshold
 		View: scrape.View{
@@ -40,7 +40,7 @@ func TestEachFaultGivesOneFinding(t *testing.T) {
 			in.Status.Backends[0].Up, s.Away, s.CacheHits, s.Told = false, []string{"redis"}, 0, 60 // its consequences are no findings
 		}, false, doctor},
 		"kafka is down": {func(in *Instance, _ *scrape.Signals) {
-			in.Status = ladder.Status{Mode: ladder.ReadOnly, Backends: []ladder.BackendStatus{{Name: "kafka"}}}
+			in.Status = breaker.Status{Mode: breaker.ReadOnly, Backends: []breaker.BackendStatus{{Name: "kafka"}}}
 		}, true, doctor},
 		"The spool is full":                       {func(in *Instance, _ *scrape.Signals) { in.Status.Full, in.Status.Spooled = true, 9 }, true, "likectl spool status --data data"},
 		"Writes wait in the spool: 3":             {func(in *Instance, _ *scrape.Signals) { in.Status.Spooled = 3 }, false, "likectl spool status --data data"},
@@ -87,7 +87,7 @@ func TestAQuietSiteMayMissTheCache(t *testing.T) {
 
 func TestAnOutageIsReportedOnce(t *testing.T) {
 	in, s := healthy()
-	in.Status = ladder.Status{Mode: ladder.ReadOnly, Backends: []ladder.BackendStatus{
+	in.Status = breaker.Status{Mode: breaker.ReadOnly, Backends: []breaker.BackendStatus{
 		{Name: "postgres", Means: "requests get 503"}, {Name: "writes", Means: "reads work"},
 	}}
 	s.Errors = s.Writes

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/scrape"
 )
 
@@ -137,8 +137,8 @@ func findProblems(in *Instance, s *scrape.Signals) []finding {
 }
 
 // outages returns a finding for each backend that is down.
-func outages(status *ladder.Status, doctor string) []finding {
-	databaseDown := slices.ContainsFunc(status.Backends, func(b ladder.BackendStatus) bool {
+func outages(status *breaker.Status, doctor string) []finding {
+	databaseDown := slices.ContainsFunc(status.Backends, func(b breaker.BackendStatus) bool {
 		return !b.Up && (b.Name == "postgres" || b.Name == "sqlite")
 	})
 	found := []finding{}
@@ -146,7 +146,7 @@ func outages(status *ladder.Status, doctor string) []finding {
 		switch {
 		case b.Up:
 		case b.Name != "writes":
-			found = append(found, finding{status.Mode != ladder.Full, b.Name + " is down", b.Means, doctor, ""})
+			found = append(found, finding{status.Mode != breaker.Full, b.Name + " is down", b.Means, doctor, ""})
 		case !databaseDown: // the "writes" probe always fails while the database is down; do not report both
 			found = append(found, finding{true, "The database refuses writes", b.Means, doctor, ""})
 		}

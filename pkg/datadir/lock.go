@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"likectl/pkg/usage"
+	"likectl/pkg/base/usageerr"
 )
 
 // LockedError says that another process has the data folder open.
@@ -64,7 +64,7 @@ func ForOwner(err error) error {
 	user := os.Geteuid()
 	if syscall.Stat(denied.Path, &file) == nil && int(file.Uid) != user {
 		return fmt.Errorf("%w; the file belongs to uid %d; run likectl as that user, or run `chown -R %d %s` as root",
-			err, file.Uid, user, usage.Quoted(filepath.Dir(denied.Path)))
+			err, file.Uid, user, usageerr.Quoted(filepath.Dir(denied.Path)))
 	}
 	return fmt.Errorf("%w; run likectl as the folder's owner, or name another folder with --data", err)
 }

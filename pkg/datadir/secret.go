@@ -13,9 +13,9 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"likectl/pkg/atomicfile"
-	"likectl/pkg/internal/secretfile"
-	"likectl/pkg/internal/secretfile/secretenv"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/fileio"
+	"likectl/pkg/base/fileio/atomicfile"
 )
 
 // SecretSize is the length of the secret in bytes. The secret is the HMAC-SHA-256 key that signs tokens.
@@ -37,7 +37,7 @@ func Secret(path string) ([]byte, error) {
 // LoadSecret is like [Secret], but returns [fs.ErrNotExist] instead of creating
 // a missing secret.
 func LoadSecret(path string) ([]byte, error) {
-	if secret, err := secretenv.SecretFromEnv(); secret != nil || err != nil {
+	if secret, err := auth.SecretFromEnv(); secret != nil || err != nil {
 		return secret, err
 	}
 	secret, err := loadSecret(filepath.Join(path, secretName))
@@ -67,21 +67,21 @@ func Fingerprint(secret []byte) string {
 
 // SecretSource names where the secret comes from, for a message: the folder's file, or the variable.
 func SecretSource(path string) string {
-	if secret, err := secretenv.SecretFromEnv(); secret != nil || err != nil {
-		return secretenv.SecretVariable
+	if secret, err := auth.SecretFromEnv(); secret != nil || err != nil {
+		return auth.SecretVariable
 	}
 	return SecretIn(path)
 }
 
 // SecretOverridden reports whether the folder has a secret that differs from the one in the environment.
 func SecretOverridden(path string) bool {
-	given, _ := secretenv.SecretFromEnv()
+	given, _ := auth.SecretFromEnv()
 	own, _ := loadSecret(SecretIn(path))
 	return given != nil && own != nil && !hmac.Equal(given, own)
 }
 
 func loadOrCreate(dir string) ([]byte, error) {
-	if secret, err := secretenv.SecretFromEnv(); secret != nil || err != nil {
+	if secret, err := auth.SecretFromEnv(); secret != nil || err != nil {
 		return secret, err
 	}
 	path := filepath.Join(dir, secretName)
@@ -117,7 +117,7 @@ func readSecret(f *os.File) ([]byte, error) {
 	}
 	if mode := info.Mode(); !mode.IsRegular() {
 		return nil, fmt.Errorf("it is not a regular file (%s); move it away and a new secret is made", mode)
-	} else if secretfile.Exposed(f.Name(), info) {
+	} else if fileio.Exposed(f.Name(), info) {
 		return nil, fmt.Errorf("its mode is %04o, so other users may have read it and can sign tokens; "+
 			"delete it to get a new one (existing tokens stop working, erasure receipts can no longer be verified), or chmod 600 it if nobody else has been on this machine; "+
 			"in a pod, mount the Secret with defaultMode 0440 and an fsGroup",

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 const serverName = "server.json"

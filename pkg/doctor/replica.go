@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // Copies is the data that is derived from the store, such as caches and the change feed.

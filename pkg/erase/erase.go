@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/base/pace"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/pace"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

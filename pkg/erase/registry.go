@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

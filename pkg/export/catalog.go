@@ -12,11 +12,11 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // catalogs holds the tables and the output columns of each kind of rows.

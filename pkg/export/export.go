@@ -13,9 +13,9 @@ import (
 	"io"
 	"sync/atomic"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/readahead"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"likectl/pkg/atomicfile"
+	"likectl/pkg/base/fileio/atomicfile"
 )
 
 // File is an output file that is written atomically. Data goes to a temporary file, which

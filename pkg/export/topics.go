@@ -3,7 +3,7 @@ package export
 import (
 	"context"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store/tables"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 )
 

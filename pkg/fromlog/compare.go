@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

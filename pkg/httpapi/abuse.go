@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
-	"likectl/pkg/abuse"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 )
 
 // device parses the device header of a like or save, if abuse rules are configured.
@@ -48,6 +48,6 @@ func abuseProblem(err error) error {
 	if !ok {
 		return err
 	}
-	wait := limit.Seconds(used.RetryAfter)
+	wait := ratelimit.Seconds(used.RetryAfter)
 	return &problemError{kind: errRate, retry: wait, detail: fmt.Sprintf("%v; nothing was applied; try again in %d s", used, wait)}
 }

@@ -16,15 +16,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/abuse"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/httpcall"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
-	"likectl/pkg/outside"
 	"likectl/testcontainers/support/bubbletest"
 )
 
-func perMinute(n int) []limit.Limit { return []limit.Limit{{Max: n, Window: time.Minute}} }
+func perMinute(n int) []ratelimit.Limit { return []ratelimit.Limit{{Max: n, Window: time.Minute}} }
 
 // guarded returns the API with a guard; list is what the reputation list holds.
 func guarded(t *testing.T, list string, cfg abuse.Config, change ...func(*Config)) (f *fixture, refused map[string]int) {
@@ -345,7 +345,7 @@ func TestAbuse_TheScorerDecidesLast(t *testing.T) {
 	defer scorer.Close()
 	for _, closed := range []bool{false, true} {
 		f, refused := guarded(t, "", abuse.Config{Scorer: abuse.Scorer{
-			Endpoint: outside.Endpoint{URL: scorer.URL, Timeout: 5 * time.Second, MaxInFlight: 2}, FailClosed: closed,
+			Endpoint: httpcall.Endpoint{URL: scorer.URL, Timeout: 5 * time.Second, MaxInFlight: 2}, FailClosed: closed,
 		}})
 		post := func() answer { return f.do(f.request("POST", "/v1/like", goodLike, f.token(1, auth.User))) }
 		decision = `{"decision":"allow"}`

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 )
 
 func TestARefusedTextIDNamesItsSetting(t *testing.T) {

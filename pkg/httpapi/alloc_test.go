@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 )
 
 // Apart from net/http and the service, a call allocates its deadline, its mutation and three header values. This

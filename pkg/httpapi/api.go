@@ -14,8 +14,9 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
-	"likectl/pkg/abuse"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/internal/widget"
@@ -26,10 +27,9 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/version"
-	"likectl/pkg/visibility"
 )
 
-// Verifier returns the identity behind a bearer token. It fails with the errors defined in pkg/auth.
+// Verifier returns the identity behind a bearer token. It fails with the errors defined in pkg/access/auth.
 type Verifier interface {
 	Verify(token string) (auth.Identity, error)
 }

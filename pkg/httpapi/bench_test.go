@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/abuse"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 )
 
 // still answers without doing anything, so that only the API is measured.
@@ -93,7 +93,7 @@ func BenchmarkAPI(b *testing.B) {
 // that nothing is refused.
 func velocityOnly(tb testing.TB) *abuse.Guard {
 	tb.Helper()
-	high := perMinute(limit.MaxCalls)
+	high := perMinute(ratelimit.MaxCalls)
 	g, err := abuse.Open(tb.Context(), abuse.Config{
 		Velocity: abuse.Velocity{Item: high, IP: high, MaxKeys: 1000}, Refresh: time.Hour,
 	})

@@ -15,12 +15,12 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 )
 
 // call holds the state of one request. Calls are pooled to reuse their buffers. Never pass those buffers to the
@@ -41,8 +41,8 @@ type call struct {
 	in   []byte // the request body
 	out  []byte // the response body
 
-	taken   []limit.Decision // rate limit decisions, for the response headers
-	cleared []likes.Version  // of the reactions that a vote has replaced
+	taken   []ratelimit.Decision // rate limit decisions, for the response headers
+	cleared []likes.Version      // of the reactions that a vote has replaced
 
 	// detached is true if a stream has taken over the connection.
 	detached bool
@@ -73,7 +73,7 @@ var (
 	noSniff     = []string{"nosniff"}
 	closing     = []string{"close"}
 	staleData   = []string{"true"}
-	likeModes   = [...][]string{ladder.ReadOnly: {"2"}, ladder.Degraded: {"3"}, ladder.CacheOnly: {"4"}, ladder.Static: {"5"}}
+	likeModes   = [...][]string{breaker.ReadOnly: {"2"}, breaker.Degraded: {"3"}, breaker.CacheOnly: {"4"}, breaker.Static: {"5"}}
 	noStore     = []string{"no-store"}
 	private     = []string{"private, no-store"}
 	// Shared caches, such as a CDN, may serve a response for one second. They may serve it for another second while
@@ -276,7 +276,7 @@ func (c *call) answer(ctx context.Context, err error) {
 			h["Like-Late-Regions"] = []string{regions}
 		}
 	}
-	if mode := c.api.cfg.Health.Mode(); mode > ladder.Full {
+	if mode := c.api.cfg.Health.Mode(); mode > breaker.Full {
 		h["Like-Mode"] = likeModes[mode]
 	}
 

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
-	"likectl/pkg/visibility"
 )
 
 // The routes in this file decide who may see an item, so they require a service token.

@@ -3,9 +3,9 @@ package httpapi
 import (
 	"slices"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
-	"likectl/pkg/visibility"
 )
 
 // catalogShapes has the shape of a row of each table.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/top"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"likectl/pkg/admission"
+	"likectl/pkg/base/admission"
 )
 
 // sender is the client of a like or an unlike.

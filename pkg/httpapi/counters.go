@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
-	"likectl/pkg/visibility"
 )
 
 // Counter describes a custom counter. It can also hold settings for the built-in counters likes and saves.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"likectl/pkg/admission"
+	"likectl/pkg/base/admission"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strconv"
 
-	"likectl/pkg/abuse"
-	"likectl/pkg/admission"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/admission"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"

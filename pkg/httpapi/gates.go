@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/admission"
+	"likectl/pkg/base/admission"
 	"likectl/pkg/likes"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 )
 
 // Health answers /healthz and /readyz.
@@ -16,19 +16,19 @@ type Health struct {
 	Tier int
 
 	log      *slog.Logger
-	ladder   *ladder.Monitor
+	ladder   *breaker.Monitor
 	stopping atomic.Bool
 	warming  atomic.Bool
 }
 
 // NewHealth returns the health checks for a process. l supplies the state of the backends, and may be nil.
-func NewHealth(log *slog.Logger, l *ladder.Monitor) *Health { return &Health{log: log, ladder: l} }
+func NewHealth(log *slog.Logger, l *breaker.Monitor) *Health { return &Health{log: log, ladder: l} }
 
 // Mode returns the current degradation mode.
-func (h *Health) Mode() ladder.Mode { return h.ladder.Mode() }
+func (h *Health) Mode() breaker.Mode { return h.ladder.Mode() }
 
 // spools reports whether writes may go to the spool: a backend is down, or some are there already.
-func (h *Health) spools() bool { return h.Mode() > ladder.Full || h.ladder.Status().Spooled > 0 }
+func (h *Health) spools() bool { return h.Mode() > breaker.Full || h.ladder.Status().Spooled > 0 }
 
 // NewAdmin returns the mux of the admin listener with the health checks on it.
 // The caller adds metrics and profiles.

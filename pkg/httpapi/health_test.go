@@ -14,8 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
-	"likectl/pkg/ladder"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/testcontainers/support/bubbletest"
 )
@@ -32,12 +32,12 @@ func ask(tb testing.TB, h http.Handler, path string) (int, string) {
 }
 
 // backends returns a full set of backends. Those named in away are down.
-func backends(t *testing.T, vital bool, away func(name string) bool) *ladder.Monitor {
+func backends(t *testing.T, vital bool, away func(name string) bool) *breaker.Monitor {
 	t.Helper()
-	var all []*ladder.Backend
-	for name, role := range map[string]ladder.Role{"postgres": ladder.Primary, "redis": ladder.Cache, "replica": ladder.Replica} {
-		b, err := ladder.NewBackend(ladder.BackendConfig{
-			Name: name, Role: role, Means: name + " means much", Vital: vital && role == ladder.Primary, Policy: ladder.CounterDBPolicy(),
+	var all []*breaker.Backend
+	for name, role := range map[string]breaker.Role{"postgres": breaker.Primary, "redis": breaker.Cache, "replica": breaker.Replica} {
+		b, err := breaker.NewBackend(breaker.BackendConfig{
+			Name: name, Role: role, Means: name + " means much", Vital: vital && role == breaker.Primary, Policy: breaker.CounterDBPolicy(),
 			Probe: func(context.Context) error {
 				if away(name) {
 					return errors.New("dial 10.0.0.7: password=hunter2")
@@ -48,7 +48,7 @@ func backends(t *testing.T, vital bool, away func(name string) bool) *ladder.Mon
 		require.NoError(t, err)
 		all = append(all, b)
 	}
-	l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Spool: pending(0), Log: slog.New(slog.DiscardHandler)}, all...)
+	l, err := breaker.StartMonitor(t.Context(), breaker.MonitorConfig{Settle: breaker.Settle, Spool: pending(0), Log: slog.New(slog.DiscardHandler)}, all...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.Close(t.Context())) })
 	return l
@@ -135,7 +135,7 @@ func TestReadyz_WhatIsExcludedDoesNotCount(t *testing.T) {
 }
 
 func TestReadyz_ASpoolThatIsNotEmptyIsNamed(t *testing.T) {
-	l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Spool: pending(3), Log: slog.New(slog.DiscardHandler)})
+	l, err := breaker.StartMonitor(t.Context(), breaker.MonitorConfig{Settle: breaker.Settle, Spool: pending(3), Log: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, l.Close(t.Context())) }()
 	code, body := ask(t, NewAdmin(NewHealth(slog.New(slog.DiscardHandler), l)), "/readyz")
@@ -147,8 +147,8 @@ func TestReadyz_ASpoolThatIsNotEmptyIsNamed(t *testing.T) {
 func TestReadyz_AFullSpoolCountsWhileItIsNeeded(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		var down atomic.Bool
-		b, err := ladder.NewBackend(ladder.BackendConfig{
-			Name: "postgres", Role: ladder.Primary, Means: "much", Policy: ladder.CounterDBPolicy(),
+		b, err := breaker.NewBackend(breaker.BackendConfig{
+			Name: "postgres", Role: breaker.Primary, Means: "much", Policy: breaker.CounterDBPolicy(),
 			Probe: func(context.Context) error {
 				if down.Load() {
 					return errors.New("away")
@@ -159,7 +159,7 @@ func TestReadyz_AFullSpoolCountsWhileItIsNeeded(t *testing.T) {
 		require.NoError(t, err)
 		for n, want := range map[pending]int{full - 1: 200, full: 503} {
 			down.Store(false)
-			l, err := ladder.StartMonitor(t.Context(), ladder.MonitorConfig{Settle: ladder.Settle, Spool: n, Log: slog.New(slog.DiscardHandler)}, b)
+			l, err := breaker.StartMonitor(t.Context(), breaker.MonitorConfig{Settle: breaker.Settle, Spool: n, Log: slog.New(slog.DiscardHandler)}, b)
 			require.NoError(t, err)
 			mux := NewAdmin(NewHealth(slog.New(slog.DiscardHandler), l))
 			code, body := ask(t, mux, "/readyz")
@@ -215,5 +215,5 @@ func TestReadyz_WhileStopping(t *testing.T) {
 	}
 	code, _ = ask(t, mux, "/healthz")
 	require.Equal(t, 200, code)
-	require.Equal(t, ladder.Full, h.Mode())
+	require.Equal(t, breaker.Full, h.Mode())
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/store"
 	"likectl/pkg/top"
-	"likectl/pkg/visibility"
 )
 
 const defaultDays = 30

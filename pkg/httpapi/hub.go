@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // Live holds the limits for the streams that push count updates to clients.

@@ -15,11 +15,11 @@ import (
 	"github.com/coder/websocket"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	pages "likectl/pkg/listing"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/support/memory"
 )
 

@@ -3,8 +3,8 @@ package httpapi
 import (
 	"net/netip"
 
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 	"likectl/pkg/store/profile"
 )
 
@@ -25,7 +25,7 @@ func AudiencesOf(p profile.Policy, open []likes.Counter) map[likes.Counter]Audie
 }
 
 // RatesOf returns [Config.Rates] for limiters that are named as in the configuration.
-func RatesOf(limiters map[string]*limit.Limiter, proxies []netip.Prefix, refused func(bucket string)) Rates {
+func RatesOf(limiters map[string]*ratelimit.Limiter, proxies []netip.Prefix, refused func(bucket string)) Rates {
 	return Rates{
 		IP: limiters["ip"], Service: limiters["service"],
 		Like: limiters["like"], Unlike: limiters["unlike"], Save: limiters["save"], Unsave: limiters["unsave"],

@@ -7,23 +7,23 @@ import (
 	"net/http"
 	"net/netip"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 )
 
 // Rates holds the rate limiters. A nil limiter allows everything.
 type Rates struct {
 	// IP limits the requests without a valid service token, per client address. Service limits the requests with a
 	// service token, per token subject (the sub claim).
-	IP, Service *limit.Limiter
+	IP, Service *ratelimit.Limiter
 	// These limiters apply per user, to valid requests with user tokens. Unlikes have a separate limiter, so that a
 	// user who has reached the limit on likes can still unlike.
-	Like, Unlike, Save, Unsave, Share *limit.Limiter
+	Like, Unlike, Save, Unsave, Share *ratelimit.Limiter
 	// View applies per user. For requests without a token, it applies per client address.
-	View *limit.Limiter
+	View *ratelimit.Limiter
 	// NewItem applies to views and shares that would store a new text id. Like View, it counts per user or address.
-	NewItem *limit.Limiter
+	NewItem *ratelimit.Limiter
 
 	// Proxies are the networks whose X-Forwarded-For is trusted.
 	Proxies []netip.Prefix
@@ -32,7 +32,7 @@ type Rates struct {
 }
 
 // of returns the limiter for an operation on a counter.
-func (r *Rates) of(counter likes.Counter, op likes.Op) *limit.Limiter {
+func (r *Rates) of(counter likes.Counter, op likes.Op) *ratelimit.Limiter {
 	switch {
 	case counter.IsConfigured() && op == likes.Add:
 		return r.View
@@ -67,7 +67,7 @@ func (c *call) takeRequest(ctx context.Context) (err error) {
 
 // takeCaller counts up to n writes against the user's rate limit. Without a token, it uses the client's address instead.
 // Service tokens are exempt.
-func (c *call) takeCaller(ctx context.Context, l *limit.Limiter, n int) (granted int, err error) {
+func (c *call) takeCaller(ctx context.Context, l *ratelimit.Limiter, n int) (granted int, err error) {
 	switch {
 	case l == nil, c.caller.Scope >= auth.Service:
 		return n, nil
@@ -80,7 +80,7 @@ func (c *call) takeCaller(ctx context.Context, l *limit.Limiter, n int) (granted
 
 // take charges up to n calls to key, and records the remaining quota for the response headers. It returns an error
 // unless all were granted.
-func (c *call) take(ctx context.Context, l *limit.Limiter, whose, key string, n int) (granted int, err error) {
+func (c *call) take(ctx context.Context, l *ratelimit.Limiter, whose, key string, n int) (granted int, err error) {
 	if l == nil {
 		return n, nil
 	}
@@ -95,7 +95,7 @@ func (c *call) take(ctx context.Context, l *limit.Limiter, whose, key string, n 
 	if refused := c.api.cfg.Rates.Refused; refused != nil {
 		refused(l.Name())
 	}
-	wait := limit.Seconds(d.RetryAfter)
+	wait := ratelimit.Seconds(d.RetryAfter)
 	return granted, &problemError{kind: errRate, retry: wait, detail: fmt.Sprintf(
 		"the limit %s of this %s is used up; nothing was applied; try again in %d s", l.Name(), whose, wait)}
 }

@@ -13,15 +13,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 	"likectl/testcontainers/support/bubbletest"
 )
 
-func limiter(tb testing.TB, name string, n int) *limit.Limiter {
+func limiter(tb testing.TB, name string, n int) *ratelimit.Limiter {
 	tb.Helper()
-	l, err := limit.New(name, 1000, limit.Limit{Max: n, Window: time.Minute})
+	l, err := ratelimit.New(name, 1000, ratelimit.Limit{Max: n, Window: time.Minute})
 	require.NoError(tb, err)
 	return l
 }

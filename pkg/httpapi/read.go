@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"time"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // count answers GET /v1/count.

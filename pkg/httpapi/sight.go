@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // viewer returns the user whose permissions apply. With a user token, that is the token's user. With a service token,

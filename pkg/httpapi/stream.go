@@ -15,7 +15,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
 )
 

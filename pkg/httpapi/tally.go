@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"time"
 
-	"likectl/pkg/abuse"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // tally returns the handler for POST /v1/view and /v1/share. A duplicate event

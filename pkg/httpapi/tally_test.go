@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
 )
 

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/top"
-	"likectl/pkg/visibility"
 )
 
 const defaultTop, maxTop = 10, 100

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
 	"likectl/testcontainers/support/memory"
 )

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/abuse"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // maxViews is the maximum number of items in POST /v1/views.

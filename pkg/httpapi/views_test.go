@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/support/bubbletest"
 )
 
@@ -133,9 +133,9 @@ func TestViews_EachItemIsChargedAsASingleView(t *testing.T) {
 // askedLimits is a shared store of limits that grants every call.
 type askedLimits struct{ calls []int }
 
-func (s *askedLimits) Take(_ context.Context, r limit.Request) (limit.Usage, error) {
+func (s *askedLimits) Take(_ context.Context, r ratelimit.Request) (ratelimit.Usage, error) {
 	s.calls = append(s.calls, 1+r.More)
-	return limit.Usage{Allowed: true}, nil
+	return ratelimit.Usage{Allowed: true}, nil
 }
 
 // askedFacts records the size of each read of visibility.
@@ -154,9 +154,9 @@ func (s *askedFacts) Facts(ctx context.Context, viewer likes.UserID, items []lik
 func TestViews_ABatchAsksEachStoreOnce(t *testing.T) {
 	limits, facts := &askedLimits{}, &askedFacts{}
 	f := newFixture(t, func(c *Config) {
-		shared, err := limit.NewShared(limits, limit.DefaultShared())
+		shared, err := ratelimit.NewShared(limits, ratelimit.DefaultShared())
 		require.NoError(t, err)
-		c.Rates.View, err = shared.New("view", 10, limit.Limit{Max: 600, Window: time.Minute})
+		c.Rates.View, err = shared.New("view", 10, ratelimit.Limit{Max: 600, Window: time.Minute})
 		require.NoError(t, err)
 		facts.Source = c.Catalog
 		c.Guard, err = visibility.New(visibility.Config{Source: facts, Cache: time.Second, MaxEntries: 100, Stale: time.Minute})

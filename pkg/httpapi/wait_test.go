@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
 	"likectl/testcontainers/support/bubbletest"

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"time"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // heartbeat is the longest time between two messages of a stream. It keeps proxies from closing the connection as idle.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 )
 
 // talk sends bytes on a new connection and returns the responses. It stops when the server closes the connection, or

@@ -3,9 +3,9 @@ package httpapi
 import (
 	"context"
 
-	"likectl/pkg/abuse"
-	"likectl/pkg/admission"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/admission"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )

@@ -5,10 +5,10 @@ import (
 	"context"
 	"slices"
 
-	"likectl/pkg/abuse"
+	"likectl/pkg/access/abuse"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 var errLocked = &problemError{kind: abuse.ErrRefused, detail: "the item is locked and takes no new reactions; nothing was applied"}

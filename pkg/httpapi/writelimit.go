@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/admission"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
+	"likectl/pkg/base/admission"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 )
 
 // checkingService is a service whose Apply begins with reads, and calls [admission.Check] while it waits for them.
@@ -37,7 +37,7 @@ func (c *call) limitRate(ctx context.Context, ws []write) context.Context {
 }
 
 // takeEach charges the selected writes to the caller's limit in one call, and refuses those beyond its quota.
-func (c *call) takeEach(ctx context.Context, l *limit.Limiter, ws []write, selected func(*write) bool) {
+func (c *call) takeEach(ctx context.Context, l *ratelimit.Limiter, ws []write, selected func(*write) bool) {
 	wanted := 0
 	for _, w := range remaining(ws) {
 		if selected(w) {

@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"likectl/pkg/atomicfile"
+	"likectl/pkg/base/fileio/atomicfile"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/datadir"
-	"likectl/pkg/usage"
 )
 
 // Served describes the store that a data folder's last server has served.
@@ -85,6 +85,6 @@ func RequireSameSecret(folder string) error {
 	if datadir.Fingerprint(secret) == last.Secret {
 		return nil
 	}
-	return usage.Errorf("the data folder %s was last served with LIKECTL_SECRET, which is now unset or different, so tokens and receipts would not match; "+
+	return usageerr.Errorf("the data folder %s was last served with LIKECTL_SECRET, which is now unset or different, so tokens and receipts would not match; "+
 		"nothing was changed; set it as before, or replace the secret with `likectl serve --adopt-secret`", folder)
 }

@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/datadir"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // This file notices that a folder no longer has the database or the secret that it was served with.
@@ -42,10 +42,10 @@ func CheckDatabase(folder string) error {
 		return nil
 	}
 	if pid := datadir.Holder(folder); pid != 0 {
-		return usage.Errorf("the database %s is missing or empty, but process %d may still read its likes; do not stop that process yet; "+
+		return usageerr.Errorf("the database %s is missing or empty, but process %d may still read its likes; do not stop that process yet; "+
 			"rescue them as in docs/backup.md#a-deleted-file", datadir.DatabaseIn(folder), pid)
 	}
-	return usage.Errorf("the database %s is missing or empty, although %s shows that the folder has had one; nothing was changed; "+
+	return usageerr.Errorf("the database %s is missing or empty, although %s shows that the folder has had one; nothing was changed; "+
 		"put the file back, or restore a backup as in docs/backup.md#restore-a-backup; "+
 		"to start anew without its likes, name a new folder with --data, or delete everything in %s except the file secret",
 		datadir.DatabaseIn(folder), trace, folder)
@@ -85,7 +85,7 @@ func CheckStore(ctx context.Context, folder string, db tables.Store) error {
 	if last.ID == id || renewed {
 		return nil
 	}
-	return usage.Errorf("the database %s is store %s, but this folder belongs to store %s; nothing was changed; "+
+	return usageerr.Errorf("the database %s is store %s, but this folder belongs to store %s; nothing was changed; "+
 		"put the right file back, or restore a backup as in docs/backup.md#restore-a-backup; "+
 		"to use this file instead, move it and the file secret into a new folder", datadir.DatabaseIn(folder), id, last.ID)
 }

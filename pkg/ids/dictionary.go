@@ -12,12 +12,12 @@ import (
 
 	"github.com/dchest/siphash"
 
-	"likectl/pkg/admission"
-	"likectl/pkg/batch"
-	"likectl/pkg/coalesce"
-	"likectl/pkg/internal/capped"
-	"likectl/pkg/internal/records"
-	"likectl/pkg/journal"
+	"likectl/pkg/base/admission"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/batch/coalesce"
+	"likectl/pkg/base/cache/capped"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/likes"
 )
 

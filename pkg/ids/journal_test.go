@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/testcontainers/support/bubbletest"
 )
 

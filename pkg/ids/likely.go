@@ -3,9 +3,9 @@ package ids
 import (
 	"context"
 
-	"likectl/pkg/admission"
-	"likectl/pkg/internal/records"
-	"likectl/pkg/journal"
+	"likectl/pkg/base/admission"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/likes"
 )
 

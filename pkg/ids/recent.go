@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/journal"
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/lifecycle"
 )
 
 const (

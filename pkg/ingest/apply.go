@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // Bounds of the exponential backoff between attempts.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
-	"likectl/pkg/visibility"
 )
 
 // catalogRow is an item, a block or a follow. Until the row is written, Row holds temporary numbers (handles) in

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/store/readahead"

@@ -11,7 +11,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
-	"likectl/pkg/bounded"
+	"likectl/pkg/base/fileio"
 )
 
 // MaxLine is the longest line or record in bytes. The bound keeps a file without
@@ -81,7 +81,7 @@ func checkNotArchive(buf *bufio.Reader) error {
 // decode returns the input as UTF-8. It does not convert code pages such as Latin-1. Their digits and separators are the
 // same bytes as in UTF-8, and a text id that is not valid UTF-8 is rejected later.
 func decode(raw *bufio.Reader) (*bufio.Reader, error) {
-	buf := bufio.NewReaderSize(bounded.DecodeText(raw), MaxLine)
+	buf := bufio.NewReaderSize(fileio.DecodeText(raw), MaxLine)
 
 	// Decode all that has arrived, for the checks of the format, which must not wait for a pipe.
 	head, err := buf.Peek(4) // the next read reports any error

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 const (

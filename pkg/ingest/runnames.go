@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/base/cache/memlimit"
 	"likectl/pkg/ids"
-	"likectl/pkg/internal/memlimit"
 	"likectl/pkg/likes"
 )
 

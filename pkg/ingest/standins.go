@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/usage"
 )
 
 // maxStandInLikes limits the memory in which the likes of stand-ins are kept.
@@ -37,7 +37,7 @@ func (r *Reader) checkStandIn(m likes.Mutation) error {
 	case r.standInLikes[m.Edge]:
 		return ambiguousError{fmt.Errorf("the user %q likes this item a second time, and seems to stand for all guests, whose likes would count as one; "+
 			"leave them out with --where %s, and import their numbers as starting totals; if it is one user, add --map %s",
-			user, usage.Quoted(r.schema.column(userID)+"!="+user), usage.Quoted("user_id:"+user+"="+user))}
+			user, usageerr.Quoted(r.schema.column(userID)+"!="+user), usageerr.Quoted("user_id:"+user+"="+user))}
 	case len(r.standInLikes) < maxStandInLikes:
 		r.standInLikes[m.Edge] = true
 	}

@@ -8,9 +8,9 @@ import (
 	"regexp"
 	"slices"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // The Reader represents each text id by a handle: a temporary number that does not depend on the store. The Import

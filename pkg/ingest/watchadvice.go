@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/store/bulk"
-	"likectl/pkg/usage"
 )
 
 // The advice names the values that let a row count or an item be seen, so that a value which has not shown yet is on the
@@ -23,7 +23,7 @@ var (
 // advice returns the flags that settle what a column means. The value is the one that has raised the doubt.
 func (s *schema) advice(w *watched, value []byte) string {
 	flag := func(name, format string) string {
-		return name + " " + usage.Quoted(strings.ReplaceAll(format, "%s", w.name))
+		return name + " " + usageerr.Quoted(strings.ReplaceAll(format, "%s", w.name))
 	}
 	where := "to take only some rows, add " + flag("--where", "%s="+strings.Join(w.harmless(value), ","))
 	if w.marksByTime(value) {
@@ -114,5 +114,5 @@ func (s *schema) itemAdvice(w *watched, value []byte) string {
 	if w.meaning == valid && !w.marksByTime(value) {
 		pairs += ",=" + setting.closed
 	}
-	return fmt.Sprintf("to apply it, add --columns %s --map %s", usage.Quoted(setting.field.String()+"="+w.name), usage.Quoted(setting.field.String()+":"+pairs))
+	return fmt.Sprintf("to apply it, add --columns %s --map %s", usageerr.Quoted(setting.field.String()+"="+w.name), usageerr.Quoted(setting.field.String()+":"+pairs))
 }

@@ -5,11 +5,11 @@ import (
 	"context"
 	"slices"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // WriteCatalog writes a batch to w, but keeps merged items deleted and replaces merged users by their targets. A loaded

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 var (

@@ -13,12 +13,12 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // Request says what to merge.

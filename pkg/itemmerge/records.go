@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // Recorder writes the table of item merges.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // Change is a like or an unlike that changed something. docs/queries.md describes the fields.

@@ -17,9 +17,8 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/client"
-	"likectl/pkg/internal/secretfile/secretenv"
 	"likectl/pkg/likes"
 )
 
@@ -53,7 +52,7 @@ func New(url string, o Options) (*Client, error) { return newClient(url, o, clie
 
 func newClient(url string, o Options, open func(client.Config) (*client.Client, error)) (_ *Client, err error) {
 	if len(o.Secret) == 0 && o.Token == "" {
-		if o.Secret, err = secretenv.SecretFromEnv(); o.Secret == nil {
+		if o.Secret, err = auth.SecretFromEnv(); o.Secret == nil {
 			return nil, cmp.Or(err, likes.Errorf(ErrInvalid, "likectl.Options needs the server's Secret or a service Token, unless LIKECTL_SECRET is set"))
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // ItemSettings decide who may see an item. Empty fields keep their value.

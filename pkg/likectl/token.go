@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 )

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"time"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
-	"likectl/pkg/visibility"
 )
 
 // Item is the stored state of an item.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/internal/records"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/likes"
 )
 

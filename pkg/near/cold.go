@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/internal/records"
+	"likectl/pkg/base/cache/records"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/internal/records"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/store"
 )
 

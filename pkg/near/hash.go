@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"math/rand/v2"
 
-	"likectl/pkg/internal/records"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 	"unsafe"
 
-	"likectl/pkg/internal/capped"
+	"likectl/pkg/base/cache/capped"
 	"likectl/pkg/likes"
 )
 

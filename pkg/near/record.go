@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/internal/records"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

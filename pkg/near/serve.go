@@ -1,7 +1,7 @@
 package near
 
 import (
-	"likectl/pkg/internal/records"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

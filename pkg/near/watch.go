@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/internal/records"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/store"
 )
 

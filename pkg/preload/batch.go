@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // batch reads the wants of some pages.

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
@@ -18,7 +18,7 @@ import (
 // Database holds the sources of one database's rows. Breaker and Replica may be nil.
 type Database struct {
 	Primary store.Preloader
-	Breaker ladder.Breaker
+	Breaker breaker.Breaker
 	Replica Replica
 
 	answered *atomic.Pointer[time.Time] // when the primary last answered
@@ -117,7 +117,7 @@ func (d Database) readPrimary(ctx context.Context, q store.PreloadQuery, timeout
 		}
 	})
 	defer hang.Stop()
-	err := ladder.OrTrusted(d.Breaker).Do(ctx, func(ctx context.Context) error {
+	err := breaker.OrTrusted(d.Breaker).Do(ctx, func(ctx context.Context) error {
 		a.rows, a.err = d.Primary.Preload(ctx, q)
 		if a.outage() && ctx.Err() == nil { // one broken connection is no outage
 			a.rows, a.err = d.Primary.Preload(ctx, q)

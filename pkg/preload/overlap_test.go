@@ -10,12 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/coalesce"
-	"likectl/pkg/journal"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/batch/coalesce"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/testcontainers/support/memory"
 )

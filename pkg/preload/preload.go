@@ -14,13 +14,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/coalesce"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/batch/coalesce"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/ids"
-	"likectl/pkg/internal/records"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 )
 
 const (

@@ -12,14 +12,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/support/memory"
 )
 

@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"time"
 
-	"likectl/pkg/internal/records"
-	"likectl/pkg/journal"
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/cache/records"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // renewalBatch keeps a statement at a few milliseconds.

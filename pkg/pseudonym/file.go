@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"likectl/pkg/internal/secretfile"
+	"likectl/pkg/base/fileio"
 	"likectl/pkg/likes"
 )
 
@@ -104,7 +104,7 @@ func check(f *os.File) error {
 	}
 	if mode := info.Mode(); !mode.IsRegular() {
 		return fmt.Errorf("it is not a regular file (%s)", mode)
-	} else if secretfile.Exposed(f.Name(), info) {
+	} else if fileio.Exposed(f.Name(), info) {
 		return fmt.Errorf("its mode is %04o, so other users may have read the salt, which turns pseudonyms back into ids; "+
 			"remove it to get a new one, or chmod 600 it if nobody else has been on this machine", mode.Perm())
 	}

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/testcontainers/support/logtest"

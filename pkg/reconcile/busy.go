@@ -3,7 +3,7 @@ package reconcile
 import (
 	"context"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/pkg/base/pace"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/pace"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/readahead"
 )

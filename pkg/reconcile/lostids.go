@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/pace"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/pace"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

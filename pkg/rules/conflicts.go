@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/readahead"
 )

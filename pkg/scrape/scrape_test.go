@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/telemetry"
 )
@@ -99,8 +99,8 @@ func TestTheModeAndWhoIsAway(t *testing.T) {
 	v := Between(old, old)
 	require.Zero(t, v.Mode, "it does not say")
 	require.Empty(t, v.Away)
-	m.Ladder(func() ladder.Status {
-		return ladder.Status{Mode: ladder.CacheOnly, Spooled: 12, Backends: []ladder.BackendStatus{{Name: "replica"}, {Name: "redis", Up: true}, {Name: "postgres"}}}
+	m.Ladder(func() breaker.Status {
+		return breaker.Status{Mode: breaker.CacheOnly, Spooled: 12, Backends: []breaker.BackendStatus{{Name: "replica"}, {Name: "redis", Up: true}, {Name: "postgres"}}}
 	})
 	v = Between(old, read(t, c))
 	require.Equal(t, 4, v.Mode)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"likectl/pkg/killpoint"
+	"likectl/pkg/base/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"likectl/pkg/killpoint"
+	"likectl/pkg/base/killpoint"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"

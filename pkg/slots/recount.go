@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // A recount repairs only the counters in its own database, so slots must stay in that database until it has ended.

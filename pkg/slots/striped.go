@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"

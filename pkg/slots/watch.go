@@ -9,7 +9,7 @@ import (
 	"math"
 	"slices"
 
-	"likectl/pkg/killpoint"
+	"likectl/pkg/base/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

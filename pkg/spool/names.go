@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )

@@ -28,11 +28,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/atomicfile"
-	"likectl/pkg/batch"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/fileio/atomicfile"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlite"
 )

@@ -3,8 +3,8 @@ package store
 import (
 	"context"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // ItemChange is a partial update of an item. Zero and nil fields keep the

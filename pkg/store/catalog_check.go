@@ -3,8 +3,8 @@ package store
 import (
 	"cmp"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // All [Catalog] implementations share these rules, so that they reject the same

@@ -3,9 +3,9 @@ package store
 import (
 	"context"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // PreloadQuery asks for the rows that some pages lack.

@@ -3,20 +3,20 @@ package telemetry
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 )
 
 // ladderMetrics exports the degradation mode and the state of the backends and the spool. It reads them at scrape
 // time.
 type ladderMetrics struct {
-	status                                             func() ladder.Status
+	status                                             func() breaker.Status
 	mode, seconds, up, transitions, operations, oldest *prometheus.Desc
 }
 
 var _ prometheus.Collector = (*ladderMetrics)(nil)
 
 // Ladder registers the metrics for the degradation mode, the backends and the spool. Call it once.
-func (m *Metrics) Ladder(status func() ladder.Status) {
+func (m *Metrics) Ladder(status func() breaker.Status) {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
@@ -48,7 +48,7 @@ func (l *ladderMetrics) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, labels...)
 	}
 	gauge(l.mode, float64(s.Mode))
-	for mode := ladder.Full; mode <= ladder.Static; mode++ {
+	for mode := breaker.Full; mode <= breaker.Static; mode++ {
 		counter(l.seconds, s.Spent[mode].Seconds(), mode.String())
 	}
 	for _, b := range s.Backends {

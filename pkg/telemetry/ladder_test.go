@@ -7,17 +7,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/telemetry"
 )
 
 func TestLadder(t *testing.T) {
 	m := telemetry.New()
-	s := ladder.Status{Mode: ladder.CacheOnly, Backends: []ladder.BackendStatus{
+	s := breaker.Status{Mode: breaker.CacheOnly, Backends: []breaker.BackendStatus{
 		{Name: "redis", Up: true, Opened: 2}, {Name: "postgres", Opened: 1},
 	}, Spooled: 7, Oldest: 3 * time.Second}
-	s.Spent[ladder.Full], s.Spent[ladder.CacheOnly] = time.Minute, 1500*time.Millisecond
-	m.Ladder(func() ladder.Status { return s })
+	s.Spent[breaker.Full], s.Spent[breaker.CacheOnly] = time.Minute, 1500*time.Millisecond
+	m.Ladder(func() breaker.Status { return s })
 	rec := httptest.NewRecorder()
 	m.Handler().ServeHTTP(rec, httptest.NewRequest("GET", "/metrics", nil))
 	for _, line := range []string{

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // Readers skip deleted and hidden items, so a list can hold many of them. Once they crowd out the live items, as expired

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/progress/forecast"
-	"likectl/pkg/retry"
+	"likectl/pkg/base/progress/forecast"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/pace"
 	"likectl/pkg/likes"
-	"likectl/pkg/pace"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"

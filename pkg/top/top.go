@@ -20,9 +20,9 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"

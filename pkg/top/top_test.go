@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -22,7 +23,6 @@ import (
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
-	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/testcontainers/support/feedtest"

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/changes"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )

@@ -22,7 +22,7 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
-	"likectl/pkg/batch"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/likes"
 )
 

@@ -19,7 +19,7 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/proto"
 
-	"likectl/pkg/batch"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/likes"
 	"likectl/pkg/tracing"
 )

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/clock"
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

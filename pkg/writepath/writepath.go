@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/admission"
-	"likectl/pkg/batch"
-	"likectl/pkg/clock"
+	"likectl/pkg/base/admission"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"

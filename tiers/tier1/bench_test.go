@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/batch"
-	"likectl/pkg/clock"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"

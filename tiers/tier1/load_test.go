@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/load"
-	"likectl/pkg/auth"
-	"likectl/pkg/clock"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/writepath"

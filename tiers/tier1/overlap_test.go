@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/coalesce"
+	"likectl/pkg/base/batch/coalesce"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/pages"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/longtest"

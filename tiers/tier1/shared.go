@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"likectl/pkg/coalesce"
+	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

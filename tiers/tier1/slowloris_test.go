@@ -22,7 +22,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/longtest"
 )

@@ -1,8 +1,8 @@
 package tier1
 
 import (
-	"likectl/pkg/clock"
-	"likectl/pkg/coalesce"
+	"likectl/pkg/base/batch/coalesce"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/pages"

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/auth"
-	"likectl/pkg/batch"
-	"likectl/pkg/clock"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/pages"

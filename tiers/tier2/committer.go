@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/base/killpoint"
 	"likectl/pkg/cells"
-	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"

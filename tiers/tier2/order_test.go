@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/batch"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/simtest"
@@ -98,11 +98,11 @@ func TestAReplayPutsNoClockAheadOfTheTime(t *testing.T) {
 	})
 }
 
-// limited is a guard that gives a step the time of [ladder.CounterDBPolicy].
-type limited struct{ ladder.Breaker }
+// limited is a guard that gives a step the time of [breaker.CounterDBPolicy].
+type limited struct{ breaker.Breaker }
 
 func (l limited) Do(ctx context.Context, step func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, ladder.CounterDBPolicy().Timeout)
+	ctx, cancel := context.WithTimeout(ctx, breaker.CounterDBPolicy().Timeout)
 	defer cancel()
 	return l.Breaker.Do(ctx, step)
 }
@@ -118,7 +118,7 @@ func TestADoubtEndsWithItsStatementsTime(t *testing.T) {
 		r.breaks.Store(true)
 		began := time.Now()
 		require.Equal(t, likes.Accepted, r.like(t, likeOf(1, 1)).Outcome)
-		require.InDelta(t, ladder.CounterDBPolicy().Timeout, time.Since(began), float64(100*time.Millisecond))
+		require.InDelta(t, breaker.CounterDBPolicy().Timeout, time.Since(began), float64(100*time.Millisecond))
 	})
 }
 

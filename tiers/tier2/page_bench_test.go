@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
-	"likectl/pkg/clock"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"

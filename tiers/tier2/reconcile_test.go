@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/batch"
-	"likectl/pkg/clock"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store"

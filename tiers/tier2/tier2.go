@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/cells"
-	"likectl/pkg/clock"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/near"
@@ -42,7 +42,7 @@ type Deps struct {
 	// without a version token use the replica.
 	ReplicaAsOf func() time.Time
 	// PrimaryGuard and CacheGuard are optional circuit breakers.
-	PrimaryGuard, CacheGuard ladder.Breaker
+	PrimaryGuard, CacheGuard breaker.Breaker
 	// Stored, if set, reads the primary's edges, so that a spooled repeat of a like keeps its time.
 	Stored edgeReader
 }
@@ -76,7 +76,7 @@ type Service struct {
 	spool        spool.Queue
 	replica      Replica
 	replicaAsOf  func() time.Time
-	primaryGuard ladder.Breaker
+	primaryGuard breaker.Breaker
 	counts       *near.Counts
 	changes      *changelog.ChangeLog
 	watches      bool // whether counts are kept until they change
@@ -121,7 +121,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 		cache:        cells.New(d.Cells, d.CacheGuard, hooks.Told),
 		countFlights: near.NewFlights[store.Key, count](joinFor),
 		edgeFlights:  near.NewFlights[likes.Edge, edge](joinFor),
-		primaryGuard: ladder.OrTrusted(d.PrimaryGuard),
+		primaryGuard: breaker.OrTrusted(d.PrimaryGuard),
 	}
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
 	s.cleaner.wake = make(chan struct{}, 1)

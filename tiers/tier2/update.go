@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/cells"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

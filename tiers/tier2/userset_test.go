@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/batch"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/simtest"

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/benchmarks/capacity"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/testcontainers/support/longtest"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/testcontainers/suites/tiertest"

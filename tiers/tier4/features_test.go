@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/longtest"

@@ -16,11 +16,12 @@ import (
 	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/config"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/preload"
 	"likectl/pkg/spool"
@@ -28,7 +29,6 @@ import (
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/version"
-	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
 )

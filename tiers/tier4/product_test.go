@@ -16,15 +16,15 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/version"
-	"likectl/pkg/visibility"
 )
 
 // A product has text ids, an owner for every item, private items and blocks.

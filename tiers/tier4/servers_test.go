@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
-	"likectl/pkg/ladder"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/clusters"
@@ -137,8 +137,8 @@ func start(tb testing.TB, cfg config.Config, o tiers.Options, wrap ...func(*tier
 // a circuit breaker. It leaves the others alone, because their probes could time out too.
 func (p *process) probeOpenBreakers(ctx context.Context) {
 	for retry.Sleep(ctx, 100*time.Millisecond) == nil {
-		down := slices.DeleteFunc(slices.Clone(p.Backends), (*ladder.Backend).Up)
-		if l, err := ladder.StartMonitor(ctx, ladder.MonitorConfig{Settle: ladder.Settle, Log: quiet}, down...); err == nil {
+		down := slices.DeleteFunc(slices.Clone(p.Backends), (*breaker.Backend).Up)
+		if l, err := breaker.StartMonitor(ctx, breaker.MonitorConfig{Settle: breaker.Settle, Log: quiet}, down...); err == nil {
 			_ = l.Close(ctx) // Start has probed once
 		}
 	}

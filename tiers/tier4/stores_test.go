@@ -10,11 +10,11 @@ import (
 	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
-	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/redis"

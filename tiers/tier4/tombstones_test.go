@@ -8,10 +8,10 @@ import (
 	"github.com/gocql/gocql"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
-	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	containers "likectl/testcontainers"

@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // atHome runs the change function against the stores of the home region. It then checks that the same region is still

@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
-	"likectl/pkg/ladder"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
@@ -67,7 +67,7 @@ func (n *instance) serve(tb testing.TB, cfg config.Config) {
 	n.Tier, err = tiers.Open(ctx, cfg, n.stores, o)
 	require.NoError(tb, err)
 	n.opened.Push("tier", n.Close)
-	steps, err := ladder.StartMonitor(ctx, ladder.MonitorConfig{Settle: ladder.Settle, Log: quiet}, n.Backends...)
+	steps, err := breaker.StartMonitor(ctx, breaker.MonitorConfig{Settle: breaker.Settle, Log: quiet}, n.Backends...)
 	require.NoError(tb, err)
 	n.opened.Push("ladder", steps.Close)
 }

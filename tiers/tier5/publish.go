@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/base/pace"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/global"
 	"likectl/pkg/likes"
-	"likectl/pkg/pace"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis/sketches"
 )

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 )
 
 const (

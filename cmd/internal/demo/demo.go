@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 )

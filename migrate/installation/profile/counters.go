@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // CheckCounters refuses configured counters that contradict those of the store. If register is set, it
@@ -47,7 +47,7 @@ func (d *Databases) CheckTypes(ctx context.Context, register bool) (err error) {
 		}
 	}
 	if errors.Is(err, likes.ErrInvalid) {
-		err = usage.Errorf("%w; or, to rename a type and keep its likes, run `likectl schema rename-type OLD NEW`", err)
+		err = usageerr.Errorf("%w; or, to rename a type and keep its likes, run `likectl schema rename-type OLD NEW`", err)
 	}
 	return err
 }

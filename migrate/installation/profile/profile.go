@@ -11,13 +11,13 @@ import (
 	"sync/atomic"
 
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	stored "likectl/pkg/store/profile"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
@@ -192,15 +192,15 @@ func (d *Databases) CheckRegions(ctx context.Context, starting bool) error {
 		if member, err := d.Member(ctx); err != nil || slices.Equal(topology.Regions, []string{member}) {
 			return err
 		}
-		return usage.Errorf("this store is one region of tier 5, and tier %d would miss the others; nothing was changed; "+
+		return usageerr.Errorf("this store is one region of tier 5, and tier %d would miss the others; nothing was changed; "+
 			"use the configuration that the servers of tier 5 run with, or leave that tier with `likectl migrate`", d.Config.Tier)
 	}
 	for _, name := range topology.Regions {
 		if _, err := sides.Region(d.Config, topology, name); err != nil {
-			return usage.Errorf("%v; nothing was changed", err)
+			return usageerr.Errorf("%v; nothing was changed", err)
 		}
 		if !topology.Exists() && !slices.Contains(d.Config.RegionNames(), name) {
-			return usage.Errorf("the service has the regions %v, but the configuration has %v; nothing was changed", topology.Regions, d.Config.RegionNames())
+			return usageerr.Errorf("the service has the regions %v, but the configuration has %v; nothing was changed", topology.Regions, d.Config.RegionNames())
 		}
 	}
 	return nil

@@ -7,10 +7,10 @@ import (
 	"log/slog"
 
 	"likectl/migrate/sides"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/store/kafka"
-	"likectl/pkg/usage"
 	"likectl/tiers"
 )
 
@@ -28,7 +28,7 @@ type Opener struct {
 func (o *Opener) Topic(ctx context.Context, c kafka.Config) (tiers.Log, error) {
 	log, err := kafka.OpenLate(ctx, c, o.Log)
 	if err != nil {
-		return nil, usage.Mark(err) // retrying cannot fix the configuration
+		return nil, usageerr.Mark(err) // retrying cannot fix the configuration
 	}
 	o.Opened.Push("log "+c.Topic, log.Close)
 	return log, nil

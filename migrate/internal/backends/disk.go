@@ -5,8 +5,8 @@ import (
 	"errors"
 	"os"
 
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/datadir"
-	"likectl/pkg/ladder"
 )
 
 // minFree is the free space below which the disk counts as full.
@@ -15,11 +15,11 @@ const minFree = 64 << 10
 // Disk returns a health check that fails while an embedded tier's disk is full. This needs a separate probe,
 // because reads and the database's small probes still succeed on a full disk. Writes cannot fall back to the spool, which
 // is on the same disk.
-func Disk(ctx context.Context, data string) (*ladder.Backend, error) {
-	policy := ladder.CounterDBPolicy()
+func Disk(ctx context.Context, data string) (*breaker.Backend, error) {
+	policy := breaker.CounterDBPolicy()
 	policy.TripAfter = 2 // one probe may be late on a busy machine
-	b, err := ladder.NewBackend(ladder.BackendConfig{
-		Name: "writes", Role: ladder.Primary, Vital: true, Policy: policy,
+	b, err := breaker.NewBackend(breaker.BackendConfig{
+		Name: "writes", Role: breaker.Primary, Vital: true, Policy: policy,
 		Means: "the disk of the data folder is full: likes and all other writes are answered 503, reads continue; acknowledged writes are safe",
 		Probe: func(context.Context) error { return checkFreeSpace(data) },
 	})

@@ -7,6 +7,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/identity"
 	"likectl/pkg/likes"
@@ -14,7 +15,6 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 	"likectl/tiers"
 )
 
@@ -125,7 +125,7 @@ func Answered(db *postgres.Store) bool {
 // the problem. If err is caused by a wrong configuration, Unreached returns a usage error instead.
 func Unreached(cfg config.Config, err error) error {
 	if !errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrInvalid) {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	key := "postgres.dsn"
 	if len(cfg.Postgres.Clusters) > 0 {

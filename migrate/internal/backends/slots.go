@@ -3,12 +3,12 @@ package backends
 import (
 	"context"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 	"likectl/tiers"
 )
 
@@ -16,11 +16,11 @@ import (
 func (o *Opener) followSlots(ctx context.Context, s *tiers.Stores, all []*postgres.Store) error {
 	maps := tables.Map(all, func(db *postgres.Store) store.SlotMaps { return db })
 	if err := o.alignSlots(ctx, all, maps); err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	follow, run, err := slots.Join(ctx, maps, s.Slots, o.Serve, o.Log)
 	if err != nil || follow == nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	home := follow.Map().Home
 	if home != s.Slots && o.Config.Postgres.SlotsGiven() {
@@ -69,7 +69,7 @@ func checkLayout(ctx context.Context, l tables.Layout, all []*postgres.Store) (e
 		l, err = tables.LayoutOf(ctx, all[0].Tables())
 	}
 	if l.Home.Clusters() > len(all) {
-		return usage.Errorf("items and text ids are in %d databases: give a configuration that lists them all; nothing was changed", l.Home.Clusters())
+		return usageerr.Errorf("items and text ids are in %d databases: give a configuration that lists them all; nothing was changed", l.Home.Clusters())
 	}
 	return err
 }
@@ -82,7 +82,7 @@ func RequireSingleDatabase(ctx context.Context, db *postgres.Store) error {
 		return err
 	}
 	if n := m.Home.Clusters(); m.Version > 0 && n > 1 {
-		return usage.Errorf("%v is one of %d databases of tier 3: give the service's configuration with -c; nothing was changed", db, n)
+		return usageerr.Errorf("%v is one of %d databases of tier 3: give the service's configuration with -c; nothing was changed", db, n)
 	}
 	return nil
 }

@@ -8,14 +8,14 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/internal/peers"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/retry"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/mirror"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
-	"likectl/pkg/visibility"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
@@ -125,7 +125,7 @@ func (u *Upstream) CheckUpstream(ctx context.Context) error {
 		if _, err := s.left(ctx, time.Now()); retry.Temporary(err) || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())
 		} else if err != nil {
-			return usage.Errorf("a merge needs every acknowledged operation, but %s", err.Error())
+			return usageerr.Errorf("a merge needs every acknowledged operation, but %s", err.Error())
 		}
 	}
 	return nil

@@ -13,14 +13,14 @@ import (
 	"likectl/migrate/installation/profile"
 	"likectl/migrate/internal/topics"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/retry"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/identity"
 	"likectl/pkg/placement"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/servable"
-	"likectl/pkg/usage"
 )
 
 // Store is the copy. No server may be running on it.
@@ -87,18 +87,18 @@ func (s Store) checkDetachable(ctx context.Context) error {
 	}
 	r := &record
 	if r.Active() {
-		return usage.Errorf("%s: a migration is under way; nothing was changed; end it in the original, and copy the database again", s.Name)
+		return usageerr.Errorf("%s: a migration is under way; nothing was changed; end it in the original, and copy the database again", s.Name)
 	}
 	if err := servable.Check(ctx, servable.Store{Tables: s.Tables()[0]}, servable.Process{Moves: r.MovesStores()}); err != nil {
 		return err
 	}
 	if r.Exists() && (s.Config.Needs().Log || r.Open()[0].Needs().Log) {
 		if side := sides.OpenSides(s.Config, r)[0]; side.Tier != s.Config.Tier {
-			return usage.Errorf("%s has been migrated to %v; nothing was changed; give its own configuration for that tier with -c", s.Name, side)
+			return usageerr.Errorf("%s has been migrated to %v; nothing was changed; give its own configuration for that tier with -c", s.Name, side)
 		}
 	}
 	if _, err := placement.CheckPlacement(ctx, s.Config, s.Postgres[0], s.Postgres[0], false); err != nil {
-		return usage.Mark(err)
+		return usageerr.Mark(err)
 	}
 	return s.CheckRegions(ctx, false)
 }
@@ -119,7 +119,7 @@ func (s Store) awaitSilence(ctx context.Context) error {
 		for _, p := range peers {
 			before, seen := silent[p.Name]
 			if seen && p.Silent <= before {
-				return usage.Mark(fmt.Errorf("%s: %w; nothing was changed", s.Name, running))
+				return usageerr.Mark(fmt.Errorf("%s: %w; nothing was changed", s.Name, running))
 			}
 			silent[p.Name] = p.Silent
 		}
@@ -147,9 +147,9 @@ func (s Store) topicToBind(ctx context.Context) (string, error) {
 	case slices.Contains(known, topic):
 		return "", nil
 	case err != nil:
-		return "", usage.Mark(fmt.Errorf("cannot tell whether topic %s is empty; nothing was changed: %w", topic, err))
+		return "", usageerr.Mark(fmt.Errorf("cannot tell whether topic %s is empty; nothing was changed: %w", topic, err))
 	default:
-		return "", usage.Errorf("topic %s is not empty, and this store has never used it; nothing was changed; set kafka.topic to a new name", topic)
+		return "", usageerr.Errorf("topic %s is not empty, and this store has never used it; nothing was changed; set kafka.topic to a new name", topic)
 	}
 }
 
@@ -161,7 +161,7 @@ func (s Store) refuseLeased(ctx context.Context) error {
 			return err
 		}
 		if leased {
-			return usage.Errorf("an aggregator is running on %v; nothing was changed; name only the copy's databases in postgres.clusters", db)
+			return usageerr.Errorf("an aggregator is running on %v; nothing was changed; name only the copy's databases in postgres.clusters", db)
 		}
 	}
 	return nil

@@ -9,11 +9,11 @@ import (
 
 	"likectl/migrate/internal/backends"
 	"likectl/migrate/internal/backlogs"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/backlog"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // pair is a database and its replica.
@@ -38,7 +38,7 @@ func (p pair) catchUp(ctx context.Context) (postgres.Moment, error) {
 			p.replica, missing, backlogs.StallTimeout)
 	}
 	if errors.Is(err, likes.ErrInvalid) {
-		return now, usage.Mark(err)
+		return now, usageerr.Mark(err)
 	}
 	return now, err
 }
@@ -50,13 +50,13 @@ type Replicas struct{ pairs []pair }
 // database has a usable one.
 func Open(ctx context.Context, o *backends.Opener, primaries []*postgres.Store) (f Replicas, _ error) {
 	if len(primaries) == 0 {
-		return f, usage.Errorf("--replica needs Postgres and postgres.replica_dsn; give the service's configuration with -c")
+		return f, usageerr.Errorf("--replica needs Postgres and postgres.replica_dsn; give the service's configuration with -c")
 	}
 	cfg := o.Config
 	cfg.Postgres.ReplicaReads = true // at tier 1, that key is about requests
 	for i, dsn := range cfg.ReplicaDSNs() {
 		if dsn == "" {
-			return f, usage.Errorf("database %d has no replica_dsn; configure one, or leave out --replica", i)
+			return f, usageerr.Errorf("database %d has no replica_dsn; configure one, or leave out --replica", i)
 		}
 		c := cfg.Postgres.Store(dsn)
 		c.SchemaUp = backends.SchemaUp(cfg)

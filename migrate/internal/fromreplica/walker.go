@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/readahead"
-	"likectl/pkg/usage"
 )
 
 // Walker scans the edges on the replicas, which first catch up. It is for one scan, and not for concurrent use.
@@ -85,7 +85,7 @@ func (w *Walker) beginOnce(ctx context.Context) error {
 
 func (w *Walker) begin(ctx context.Context) (err error) {
 	if w.Registers != nil {
-		return usage.Errorf("from tier 4 on, an export reads the likes from Cassandra; leave out --replica")
+		return usageerr.Errorf("from tier 4 on, an export reads the likes from Cassandra; leave out --replica")
 	}
 	w.slots, err = w.SettledSlots(ctx)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"likectl/migrate/sides"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/tiers"

@@ -9,7 +9,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store/tables"
 )
 

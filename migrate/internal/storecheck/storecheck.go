@@ -7,9 +7,9 @@ import (
 	"fmt"
 
 	"likectl/migrate"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/usage"
 )
 
 // RequireSameDatabase fails if next, the configuration of a side, leads away from db, which is the first database of cfg.
@@ -63,6 +63,6 @@ func openPassive(ctx context.Context, cfg config.Config, dsn config.Secret, side
 }
 
 func errOtherDatabase(db *postgres.Store, next config.Config, side migrate.Side) error {
-	return usage.Errorf("this store's migration leads to %s, which names another database than %v; nothing was changed; "+
+	return usageerr.Errorf("this store's migration leads to %s, which names another database than %v; nothing was changed; "+
 		"give a configuration of %v for this database; if it is a copy, follow docs/backup.md#a-staging-copy", next.File(), db, side)
 }

@@ -7,10 +7,10 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/usage"
 )
 
 // A database that is restored to a time before partitions were added knows only the old topic. A command applies the rest
@@ -29,9 +29,9 @@ func (t ClosedTopic) Log(ctx context.Context, c kafka.Config) (kafka.Config, err
 	closed := t.Topic
 	switch {
 	case len(t.Databases) == 0 || t.Config.Needs().Registers:
-		return c, usage.Errorf("--closed-topic is for tier 3 on real servers")
+		return c, usageerr.Errorf("--closed-topic is for tier 3 on real servers")
 	case closed == c.Topic:
-		return c, usage.Errorf("topic %s is the configured one; give the configuration that the service is to run with", closed)
+		return c, usageerr.Errorf("topic %s is the configured one; give the configuration that the service is to run with", closed)
 	}
 	if _, err := partitionsOf(ctx, c); err != nil { // a mistyped topic must not be bound
 		return c, err
@@ -48,7 +48,7 @@ func (t ClosedTopic) Log(ctx context.Context, c kafka.Config) (kafka.Config, err
 func partitionsOf(ctx context.Context, c kafka.Config) (int, error) {
 	ends, err := sides.TopicEnds(ctx, c)
 	if errors.Is(err, sides.ErrNoTopic) {
-		err = usage.Errorf("there is no topic %q on the configured brokers", c.Topic)
+		err = usageerr.Errorf("there is no topic %q on the configured brokers", c.Topic)
 	}
 	return len(ends), err
 }
@@ -64,7 +64,7 @@ func (t ClosedTopic) unbound(ctx context.Context) (all []*postgres.Store, _ erro
 			return nil, err
 		case len(current) > 0:
 		case len(closed) == 0:
-			return nil, usage.Errorf("%v knows neither topic %s nor %s; name the one in its table likectl_log", db, t.Config.Kafka.Topic, t.Topic)
+			return nil, usageerr.Errorf("%v knows neither topic %s nor %s; name the one in its table likectl_log", db, t.Config.Kafka.Topic, t.Topic)
 		default:
 			all = append(all, db)
 		}
@@ -72,7 +72,7 @@ func (t ClosedTopic) unbound(ctx context.Context) (all []*postgres.Store, _ erro
 	if !slices.Contains(all, t.Databases[0]) {
 		return all, nil
 	}
-	return all, usage.Mark(migrate.RequireStopped(ctx, t.Databases[0]))
+	return all, usageerr.Mark(migrate.RequireStopped(ctx, t.Databases[0]))
 }
 
 // Bind binds the databases to the current topic, and returns their number.

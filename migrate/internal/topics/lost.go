@@ -7,11 +7,11 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/usage"
 )
 
 // If a failover loses a whole migration of tier 3, instances of earlier releases go on with the new topic. The database
@@ -70,5 +70,5 @@ func RefuseLostTopics(ctx context.Context, cfg config.Config, first *postgres.St
 	if len(lost) == 0 {
 		return nil
 	}
-	return usage.Errorf("%s, so acknowledged likes are missing; nothing was changed; %s", lost[0].Found, lost[0].Do)
+	return usageerr.Errorf("%s, so acknowledged likes are missing; nothing was changed; %s", lost[0].Found, lost[0].Do)
 }

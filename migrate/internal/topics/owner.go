@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // Two stores on one topic would apply each other's likes. Only the newcomer is refused, so that it cannot shut out
@@ -90,7 +90,7 @@ func (u TopicUser) Admit(ctx context.Context, log kafka.WrittenTopic) error {
 	}
 	found, err := u.foreignRecords(ctx, log)
 	if found != "" {
-		return usage.Errorf("%s; each would count the other's likes; nothing was appended or applied; %s", found, sharedTopicAdvice)
+		return usageerr.Errorf("%s; each would count the other's likes; nothing was appended or applied; %s", found, sharedTopicAdvice)
 	}
 	return err
 }

@@ -4,9 +4,9 @@ package defaults
 import (
 	"time"
 
-	"likectl/pkg/batch"
-	"likectl/pkg/limit"
-	"likectl/pkg/visibility"
+	"likectl/pkg/access/ratelimit"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/writepath"
 )
 
@@ -54,9 +54,9 @@ func Visibility() visibility.Config {
 }
 
 // UserLimits returns the rate limits of a user, by name.
-func UserLimits() map[string]limit.Limit {
-	clicks := limit.Limit{Max: 100, Window: time.Minute}
-	return map[string]limit.Limit{
+func UserLimits() map[string]ratelimit.Limit {
+	clicks := ratelimit.Limit{Max: 100, Window: time.Minute}
+	return map[string]ratelimit.Limit{
 		"like": clicks, "unlike": clicks, "save": clicks, "unsave": clicks, "share": clicks,
 		"view": {Max: 600, Window: time.Minute}, "new_item": {Max: 600, Window: time.Hour},
 	}

@@ -3,7 +3,7 @@ package page
 import (
 	"context"
 
-	"likectl/pkg/internal/records"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/likes"
 )
 

@@ -6,11 +6,11 @@ import (
 	"cmp"
 	"context"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/ids"
-	"likectl/pkg/internal/records"
 	"likectl/pkg/likes"
 	"likectl/pkg/preload"
-	"likectl/pkg/visibility"
 )
 
 // Config holds a loader's dependencies. Guard, Records and Adjust may be nil.

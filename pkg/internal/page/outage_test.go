@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
-	"likectl/pkg/visibility"
 )
 
 func TestAReplicaAnswersAColdPage(t *testing.T) {

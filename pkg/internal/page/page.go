@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/ids"
-	"likectl/pkg/internal/records"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 // Request says what to read. Text ids are given as handles, either for all items or for none.

@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/cache/records"
 	"likectl/pkg/ids"
-	"likectl/pkg/internal/records"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 func TestARequestLooksEachItemUpOnce(t *testing.T) {

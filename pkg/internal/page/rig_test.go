@@ -16,16 +16,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
-	"likectl/pkg/journal"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/support/bubbletest"
 )
 
@@ -245,7 +245,7 @@ func onInstance(t *testing.T, o options, f func(*instance)) {
 		}
 		in.guard, err = visibility.New(sight)
 		require.NoError(t, err)
-		sources := []preload.Database{{Primary: &in.primary, Breaker: ladder.Trusted{}}, {Primary: &in.second}}
+		sources := []preload.Database{{Primary: &in.primary, Breaker: breaker.Trusted{}}, {Primary: &in.second}}
 		if o.replica {
 			sources[0].Replica = &in.replica
 		}

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
-	"likectl/pkg/retry"
 )
 
 // A read is retried while a write named in its version tokens is not visible yet. The pause between retries doubles

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/httpapi"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likectl"
 	"likectl/pkg/likectl/internal/backend"
 )

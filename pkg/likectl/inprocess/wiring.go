@@ -6,20 +6,21 @@ import (
 	"net/netip"
 	"path/filepath"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/changes"
-	"likectl/pkg/clock"
 	"likectl/pkg/erase"
 	"likectl/pkg/followed"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/defaults"
 	"likectl/pkg/itemmerge"
-	"likectl/pkg/journal"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likectl/internal/backend"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
@@ -28,7 +29,6 @@ import (
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
 	"likectl/pkg/version"
-	"likectl/pkg/visibility"
 	"likectl/pkg/writepath"
 	"likectl/tiers/tier1"
 )
@@ -168,9 +168,9 @@ func (w *wiring) startAPI(context.Context) (err error) {
 	if c.Versions, err = version.New(w.Secret); err != nil {
 		return err
 	}
-	limiters := map[string]*limit.Limiter{}
+	limiters := map[string]*ratelimit.Limiter{}
 	for name, l := range defaults.UserLimits() {
-		if limiters[name], err = limit.New(name, defaults.LimitKeys, l); err != nil {
+		if limiters[name], err = ratelimit.New(name, defaults.LimitKeys, l); err != nil {
 			return err
 		}
 	}

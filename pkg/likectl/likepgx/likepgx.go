@@ -8,10 +8,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/datadir"
 	"likectl/pkg/internal/defaults"
-	"likectl/pkg/internal/secretfile/secretenv"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/internal/backend"
 	"likectl/pkg/likes"
@@ -32,7 +32,7 @@ func Pool(pool *pgxpool.Pool, schema string, secret []byte) inprocess.Database {
 	return func(ctx context.Context, _ *lifecycle.Stack, log *slog.Logger) (b backend.Backend, err error) {
 		secret := secret
 		if len(secret) == 0 {
-			if secret, err = secretenv.SecretFromEnv(); err != nil {
+			if secret, err = auth.SecretFromEnv(); err != nil {
 				return b, err
 			}
 		}

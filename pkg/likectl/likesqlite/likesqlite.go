@@ -5,9 +5,9 @@ import (
 	"context"
 	"log/slog"
 
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/datadir"
 	"likectl/pkg/identity"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/internal/backend"
 	"likectl/pkg/store/sqlite"

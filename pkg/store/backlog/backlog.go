@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 )
 

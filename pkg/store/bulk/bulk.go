@@ -7,9 +7,9 @@ import (
 	"context"
 	"slices"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 )
 
 // CatalogTable is the kind of rows in a batch.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gocql/gocql"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // A hung node keeps its connections open, so the driver keeps choosing it, even for retries. The store therefore

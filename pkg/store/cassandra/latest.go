@@ -9,9 +9,9 @@ import (
 
 	"github.com/gocql/gocql"
 
+	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
-	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/gocql/gocql"
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

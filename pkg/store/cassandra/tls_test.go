@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/internal/tlsfiles"
+	"likectl/pkg/base/fileio"
 	containers "likectl/testcontainers"
 )
 
@@ -29,7 +29,7 @@ func TestANodeIsVerifiedByName(t *testing.T) {
 		{[]string{"a.db.test"}, "cluster.test", false},
 	} {
 		files := containers.NewCertificate(t, c.names...)
-		config, err := tlsfiles.ClientTLS(files.Cert, files.Cert, files.Key)
+		config, err := fileio.ClientTLS(files.Cert, files.Cert, files.Key)
 		require.NoError(t, err)
 		config.ServerName = c.serverName
 		d, chain := tlsDialer{Config{Addrs: []string{"a.db.test:9042", "b.db.test:9042"}, TLS: config}}, []*x509.Certificate{config.Certificates[0].Leaf}

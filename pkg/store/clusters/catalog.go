@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // PutBlock implements [store.Catalog] in database 0.

@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"sync"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // DB has the reads and writes that a [Store] offers as if it were one database.

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // catalogPart is a database that can store a subset of the items. Its queries cannot join with rows in other databases,

@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"likectl/pkg/journal"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/slots"
 	"likectl/pkg/store/tables"
 )
@@ -29,7 +29,7 @@ const firstPause, takeOverAt, lastPause = 4 * time.Millisecond, 64 * time.Millis
 type router struct {
 	catalog slots.Catalog // nil if the databases do not support spreading items and text ids
 	layout  atomic.Pointer[tables.Layout]
-	guards  atomic.Pointer[[]ladder.Breaker]
+	guards  atomic.Pointer[[]breaker.Breaker]
 	flight  singleflight.Group
 
 	// parts has an entry for each database, which is nil if the database lacks the methods.
@@ -84,14 +84,14 @@ func (e otherError) Unwrap() error { return e.error }
 // Guard sets one circuit breaker per database, to protect reads and writes of items and text ids. The store applies all
 // breakers itself, except that of the first database. Guard returns a function that applies this remaining breaker, and
 // the caller wraps its calls to the store in that function. Failures of other databases do not trip that breaker.
-func (s *Store) Guard(all []ladder.Breaker) func(context.Context, func(context.Context) error) error {
+func (s *Store) Guard(all []breaker.Breaker) func(context.Context, func(context.Context) error) error {
 	s.guards.Store(&all)
 	return func(ctx context.Context, step func(context.Context) error) error { return guard(ctx, all[0], step) }
 }
 
 // guard runs step behind the circuit breaker g. Errors that say nothing about the health of g's database are
 // returned, but do not count as failures.
-func guard(ctx context.Context, g ladder.Breaker, step func(context.Context) error) error {
+func guard(ctx context.Context, g breaker.Breaker, step func(context.Context) error) error {
 	var hidden error
 	err := g.Do(ctx, func(ctx context.Context) error {
 		err := step(ctx)

@@ -10,16 +10,16 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/longtest"
 )
@@ -348,7 +348,7 @@ func TestCachedItemsFollowAMove(t *testing.T) {
 
 // fakeBreaker counts failures, and refuses all calls while it is open.
 type fakeBreaker struct {
-	ladder.Breaker
+	breaker.Breaker
 	open     bool
 	failures int
 }
@@ -367,7 +367,7 @@ func TestAnOutageCountsOnlyAgainstItsDatabase(t *testing.T) {
 	s, first, home := newSpreading(t), &fakeBreaker{}, spread(3)
 	require.NoError(t, s.move(true, nil))
 	db := s.instance()
-	do := db.Guard([]ladder.Breaker{first, &fakeBreaker{}, &fakeBreaker{open: true}})
+	do := db.Guard([]breaker.Breaker{first, &fakeBreaker{}, &fakeBreaker{open: true}})
 	for _, item := range s.items {
 		err := do(t.Context(), func(ctx context.Context) error {
 			return db.Facts(ctx, 1, []likes.Item{item}, make([]visibility.Facts, 1))

@@ -12,7 +12,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/produce"
 
-	"likectl/pkg/internal/nodes"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -93,7 +93,7 @@ func (l *Log) Append(ctx context.Context, parts []store.Part) {
 		}
 		leader := leaders[parts[i].Partition]
 		if l.isBlocked(parts[i].Partition, leader) {
-			parts[i].Err = l.appendErr(parts[i].Partition, len(parts[i].Records), nodes.ErrNodeDown)
+			parts[i].Err = l.appendErr(parts[i].Partition, len(parts[i].Records), breaker.ErrNodeDown)
 			continue
 		}
 		r := l.request(&all, leader)

@@ -9,7 +9,7 @@ import (
 
 	driver "github.com/segmentio/kafka-go"
 
-	"likectl/pkg/internal/nodes"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/store"
 )
 
@@ -71,7 +71,7 @@ func (l *Log) ReachableBounds(ctx context.Context) ([]store.LogBounds, error) {
 	all := slices.Repeat([]store.LogBounds{{End: store.UnknownEnd}}, l.cfg.Partitions)
 	_, err := l.askLeaders(ctx, func(ctx context.Context, broker string, partitions []int) error {
 		if l.health.IsDown(broker) {
-			return l.readErr("ask for offsets", nodes.ErrNodeDown)
+			return l.readErr("ask for offsets", breaker.ErrNodeDown)
 		}
 		bounds, err := l.boundsOf(ctx, partitions)
 		for i, b := range bounds {

@@ -14,7 +14,7 @@ import (
 	"github.com/segmentio/kafka-go/sasl/plain"
 	"github.com/segmentio/kafka-go/sasl/scram"
 
-	"likectl/pkg/internal/tlsfiles"
+	"likectl/pkg/base/fileio"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 )
@@ -138,7 +138,7 @@ func (c *Config) dialer() (func(ctx context.Context, network, addr string) (net.
 	if !c.TLS {
 		return nil, nil
 	}
-	current, err := tlsfiles.RenewingTLS(c.CAFile, c.CertFile, c.KeyFile)
+	current, err := fileio.RenewingTLS(c.CAFile, c.CertFile, c.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("kafka.%w", err)
 	}

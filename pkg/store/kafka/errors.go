@@ -10,7 +10,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/produce"
 
-	"likectl/pkg/internal/nodes"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -59,7 +59,7 @@ func unsent(err error) bool {
 	var early *produce.Error
 	var op *net.OpError
 	switch {
-	case errors.As(err, &early), errors.Is(err, nodes.ErrNodeDown):
+	case errors.As(err, &early), errors.Is(err, breaker.ErrNodeDown):
 		return true
 	case errors.Is(err, protocol.ErrNoLeader), errors.Is(err, protocol.ErrNoTopic), errors.Is(err, protocol.ErrNoPartition):
 		return true
@@ -72,7 +72,7 @@ func unsent(err error) bool {
 // written.
 func (l *Log) appendErr(partition, n int, err error) error {
 	if stale(err) && l.hasSeveralLeaders() {
-		err = nodes.BlameNode(err)
+		err = breaker.BlameNode(err)
 	}
 	var code driver.Error
 	switch {

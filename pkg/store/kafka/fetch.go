@@ -14,7 +14,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/fetch"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"likectl/pkg/internal/nodes"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
@@ -140,10 +140,10 @@ func TestAHungLeaderStopsOnlyItsPartitions(t *testing.T) {
 		switch p % 3 {
 		case hungBroker:
 			require.ErrorIs(t, parts[p].Err, likes.ErrUnavailable)
-			require.ErrorIs(t, parts[p].Err, nodes.ErrOneNode)
+			require.ErrorIs(t, parts[p].Err, breaker.ErrOneNode)
 			want[p].End = store.UnknownEnd
 		case followedByIt:
-			require.ErrorIs(t, parts[p].Err, nodes.ErrOneNode)
+			require.ErrorIs(t, parts[p].Err, breaker.ErrOneNode)
 		default:
 			require.NoError(t, parts[p].Err)
 			want[p].End = 1

@@ -9,7 +9,7 @@ import (
 
 	driver "github.com/segmentio/kafka-go"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
 )
 
 const (

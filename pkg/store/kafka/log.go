@@ -14,9 +14,9 @@ import (
 	driver "github.com/segmentio/kafka-go"
 	"github.com/segmentio/kafka-go/protocol"
 
-	"likectl/pkg/internal/nodes"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 )
@@ -46,7 +46,7 @@ type Log struct {
 	requests   sync.Pool // holds *request values for reuse
 	packed     protocol.Attributes
 	polls      *polls
-	health     nodes.Nodes
+	health     breaker.Nodes
 }
 
 var _ store.Log = (*Log)(nil)

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // linger is how long a shared fetch waits for more readers to join. Without this delay, every like would get its own

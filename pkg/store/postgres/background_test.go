@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/journal"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"

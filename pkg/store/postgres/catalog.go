@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 )
 
 // PutItem implements [store.Catalog] with one statement.

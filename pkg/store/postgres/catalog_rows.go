@@ -3,9 +3,9 @@ package postgres
 import (
 	"context"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 )
 
 const (

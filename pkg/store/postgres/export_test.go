@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/journal"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // index is an index that no migration creates, because a migration would block writes while it is built. Each

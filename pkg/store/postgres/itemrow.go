@@ -1,8 +1,8 @@
 package postgres
 
 import (
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 const (

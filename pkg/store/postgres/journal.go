@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"likectl/pkg/journal"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

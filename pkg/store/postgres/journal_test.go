@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/journal"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/storetest"

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"

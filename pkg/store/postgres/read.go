@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"likectl/pkg/coalesce"
+	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

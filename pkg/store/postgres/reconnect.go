@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // This file lets a slow server recover. The driver closes a connection whose caller stops waiting. Its replacement is a

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 )
 
 // Replica reads from a standby; [Replica.Lag] reports how stale the standby is. While the lag is small, the Replica

@@ -16,8 +16,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"likectl/pkg/coalesce"
-	"likectl/pkg/journal"
+	"likectl/pkg/base/batch/coalesce"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres/internal/connstring"

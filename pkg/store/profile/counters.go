@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // Counters are the configured counters by name.
@@ -133,10 +133,10 @@ func (cs Counters) New(stored []tables.Row, where string) (added []tables.Row, e
 			switch was := likes.Counter(other.N[0]); {
 			case other == row, was == c.Stored() && likes.FoldCounterName(other.Bytes) == likes.FoldCounterName(c.RenamedFrom):
 			case was == c.Stored():
-				return nil, usage.Errorf("counters.%s contradicts %s, where the id %d is %s; nothing was changed; "+
+				return nil, usageerr.Errorf("counters.%s contradicts %s, where the id %d is %s; nothing was changed; "+
 					"to rename that counter add renamed_from: %[4]q, and give a new counter an id that was never used", name, where, c.ID, other.Bytes)
 			case other.Bytes == name, was.ID() == c.ID:
-				return nil, usage.Errorf("counters.%s contradicts %s, where %s is a %s with the id %d; nothing was changed; "+
+				return nil, usageerr.Errorf("counters.%s contradicts %s, where %s is a %s with the id %d; nothing was changed; "+
 					"keep a counter's id and kind, and give a new one a name and an id that were never used",
 					name, where, other.Bytes, map[bool]string{true: "set", false: "tally"}[was.IsSet()], was.ID())
 			}

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/ids"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // IDCheck compares a process's settings for ids with a store.
@@ -56,11 +56,11 @@ func (c IDCheck) Run(ctx context.Context, db tables.Store) error {
 		case err != nil:
 			return err
 		case !wantText && (named || (storedText && !c.Starting)):
-			return usage.Errorf("the store has text ids for %v, but ids.%[1]v is integer; nothing was changed; "+
+			return usageerr.Errorf("the store has text ids for %v, but ids.%[1]v is integer; nothing was changed; "+
 				"give a file with -c that has it and all of the service's other rules, or set LIKECTL_IDS_%s=text",
 				kind, strings.ToUpper(kind.String()))
 		case used && !named:
-			return usage.Errorf("the store has integer ids for %v, but ids.%[1]v is text; nothing was changed; start on a new folder with --data DIR, "+
+			return usageerr.Errorf("the store has integer ids for %v, but ids.%[1]v is text; nothing was changed; start on a new folder with --data DIR, "+
 				"or on a new Postgres database; to keep these likes, set it to integer, or export them and import them there", kind)
 		}
 	}
@@ -112,10 +112,10 @@ func (c IDCheck) checkNormalization(ctx context.Context, stored ids.Text) error 
 	return tables.Walk(ctx, c.Names(), tables.TextIDs, func(rows []tables.Row) error {
 		for _, row := range rows {
 			if switchedOff {
-				return usage.Errorf("the store normalizes its ids; nothing was changed; set ids.nfc to %t and ids.lowercase_uuids to %t", stored.NFC, stored.LowercaseUUIDs)
+				return usageerr.Errorf("the store normalizes its ids; nothing was changed; set ids.nfc to %t and ids.lowercase_uuids to %t", stored.NFC, stored.LowercaseUUIDs)
 			}
 			if want.Normalize(row.Bytes) != row.Bytes {
-				return usage.Errorf("the store has ids that ids.nfc or ids.lowercase_uuids would make unreachable, such as the one that `likectl key --number %d` shows; "+
+				return usageerr.Errorf("the store has ids that ids.nfc or ids.lowercase_uuids would make unreachable, such as the one that `likectl key --number %d` shows; "+
 					"nothing was changed; leave the setting out, or export the likes and import them into a new store that has it", row.N[0])
 			}
 		}

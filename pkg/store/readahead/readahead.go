@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"slices"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

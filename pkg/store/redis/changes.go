@@ -13,7 +13,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
-	"likectl/pkg/coalesce"
+	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

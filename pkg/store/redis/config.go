@@ -11,7 +11,7 @@ import (
 	driver "github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
-	"likectl/pkg/internal/tlsfiles"
+	"likectl/pkg/base/fileio"
 )
 
 // Config holds the connection settings and limits. None of the limits can be disabled.
@@ -87,7 +87,7 @@ func (c Config) dialer() (d *dialer, err error) {
 	d = &dialer{timeout: dialFactor * c.Timeout, open: make(map[*socket]bool), dropped: make(map[string]time.Time)}
 	if c.TLS {
 		d.skipVerify = c.TLSSkipVerify
-		if d.tls, err = tlsfiles.RenewingTLS(c.CAFile, c.CertFile, c.KeyFile); err != nil {
+		if d.tls, err = fileio.RenewingTLS(c.CAFile, c.CertFile, c.KeyFile); err != nil {
 			return nil, fmt.Errorf("redis.%w", err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
-	"likectl/pkg/internal/nodes"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 )
 
@@ -38,7 +38,7 @@ func refused(err error) bool {
 
 // unsent reports whether nothing was sent because no usable connection was available.
 func unsent(err error) bool {
-	if errors.Is(err, ErrOtherStore) || errors.Is(err, errOwnerUnknown) || errors.Is(err, nodes.ErrNodeDown) {
+	if errors.Is(err, ErrOtherStore) || errors.Is(err, errOwnerUnknown) || errors.Is(err, breaker.ErrNodeDown) {
 		return true
 	}
 	var op *net.OpError
@@ -90,7 +90,7 @@ func (s *Store) failed(ctx context.Context, n *node, err error) {
 	if n != nil && (errors.Is(err, errReplica) || strings.Contains(err.Error(), "READONLY ")) {
 		s.dialer.drop(n.addr)
 	}
-	if !errors.Is(err, context.Canceled) && !errors.Is(err, nodes.ErrNodeDown) { // each probe reloads it
+	if !errors.Is(err, context.Canceled) && !errors.Is(err, breaker.ErrNodeDown) { // each probe reloads it
 		s.client.ReloadState(ctx)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/limits"
@@ -422,7 +422,7 @@ func TestLeastPrivileges(t *testing.T) {
 	cfg.Timeout = 10 * time.Second
 	shared, err := limits.Start(s.Client(), cfg)
 	require.NoError(t, err)
-	_, err = shared.Take(t.Context(), limit.Request{Bucket: "like", Key: "1", Limits: []limit.Limit{{Max: 1, Window: time.Minute}}})
+	_, err = shared.Take(t.Context(), ratelimit.Request{Bucket: "like", Key: "1", Limits: []ratelimit.Limit{{Max: 1, Window: time.Minute}}})
 	require.NoError(t, err)
 	require.NoError(t, shared.Close(t.Context()))
 	require.Error(t, s.Client().FlushAll(t.Context()).Err(), "the rule restricts nothing")

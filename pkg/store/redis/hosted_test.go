@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/limit"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/limits"
@@ -69,7 +69,7 @@ func requireWorksWith(t *testing.T, settings ...string) {
 	counts, err := limits.Start(s.Client(), shared)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, counts.Close(context.Background())) }()
-	burst := limit.Request{Bucket: "like", Key: "user", Limits: []limit.Limit{{Max: 10, Window: 24 * time.Hour, Burst: 2}}}
+	burst := ratelimit.Request{Bucket: "like", Key: "user", Limits: []ratelimit.Limit{{Max: 10, Window: 24 * time.Hour, Burst: 2}}}
 	for call := range 3 {
 		usage, err := counts.Take(t.Context(), burst)
 		require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
-	"likectl/pkg/internal/nodes"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -106,7 +106,7 @@ func (s *Store) NodesDown() map[string]time.Time {
 // downHook refuses the commands for a master that is down.
 type downHook struct {
 	node   string
-	health *nodes.Nodes
+	health *breaker.Nodes
 }
 
 func (h downHook) refuses(ctx context.Context) bool {
@@ -118,7 +118,7 @@ func (downHook) DialHook(next driver.DialHook) driver.DialHook { return next }
 func (h downHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 	return func(ctx context.Context, cmd driver.Cmder) error {
 		if h.refuses(ctx) {
-			return nodes.ErrNodeDown
+			return breaker.ErrNodeDown
 		}
 		return next(ctx, cmd)
 	}
@@ -130,8 +130,8 @@ func (h downHook) ProcessPipelineHook(next driver.ProcessPipelineHook) driver.Pr
 			return next(ctx, cmds)
 		}
 		for _, cmd := range cmds {
-			cmd.SetErr(nodes.ErrNodeDown)
+			cmd.SetErr(breaker.ErrNodeDown)
 		}
-		return nodes.ErrNodeDown
+		return breaker.ErrNodeDown
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"likectl/pkg/internal/nodes"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
@@ -37,7 +37,7 @@ func TestAHungMasterStopsOnlyItsKeys(t *testing.T) {
 		got := make([]store.CachedSet, 1)
 		s.GetSets(t.Context(), []likes.UserID{user}, got)
 		if slot := s.SetSlot(user); slot != lastOfTheFirstSixth {
-			require.Equal(t, slot < lastOfTheFirstSixth, errors.Is(got[0].Err, nodes.ErrOneNode), "range %d: %v", slot, got[0].Err)
+			require.Equal(t, slot < lastOfTheFirstSixth, errors.Is(got[0].Err, breaker.ErrOneNode), "range %d: %v", slot, got[0].Err)
 		}
 	}
 	cluster.UnpauseNode(t, hung)

@@ -12,7 +12,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/store"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
-	"likectl/pkg/internal/capped"
+	"likectl/pkg/base/cache/capped"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

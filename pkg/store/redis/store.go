@@ -12,9 +12,9 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
-	"likectl/pkg/coalesce"
-	"likectl/pkg/internal/capped"
-	"likectl/pkg/internal/nodes"
+	"likectl/pkg/base/batch/coalesce"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/cache/capped"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -49,7 +49,7 @@ type Store struct {
 	masters atomic.Uint32
 	servers atomic.Pointer[history]
 	ranges  atomic.Pointer[[]driver.ClusterSlot]
-	health  nodes.Nodes
+	health  breaker.Nodes
 	large   largeSets
 	gate    gate
 

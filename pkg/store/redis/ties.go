@@ -6,7 +6,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
-	"likectl/pkg/journal"
+	"likectl/pkg/base/cache/journal"
 )
 
 // Viewers' blocks and follows need no protection against a failover: their readers recognize an outdated entry.

@@ -9,11 +9,11 @@ import (
 	"context"
 	"encoding/json"
 
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/identity"
 	"likectl/pkg/store/profile"
 	"likectl/pkg/store/registry"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // Store is a service's first database.
@@ -54,7 +54,7 @@ func checkIdentity(ctx context.Context, s Store, p Process) error {
 	if err != nil || found == p.Identity {
 		return err
 	}
-	return usage.Errorf("the database now has store %s, and not the likes of store %s; nothing was changed; "+
+	return usageerr.Errorf("the database now has store %s, and not the likes of store %s; nothing was changed; "+
 		"bring back the right database, or restart this instance to serve the other store", found, p.Identity)
 }
 
@@ -64,7 +64,7 @@ func checkInService(ctx context.Context, s Store, p Process) error {
 	if why == "" || p.Moves {
 		return err
 	}
-	return usage.Errorf("%s", why)
+	return usageerr.Errorf("%s", why)
 }
 
 // checkTier admits no tier below the recorded one, and a higher one only once the lower instances have stopped.
@@ -117,12 +117,12 @@ func errLowerTier(own, served int) error {
 	case served == logTier:
 		harm = "would miss those that wait in its log"
 	}
-	return usage.Errorf("the likes of this store are kept at tier %d, and tier %d %s; nothing was changed; start with the configuration of tier %[1]d, "+
+	return usageerr.Errorf("the likes of this store are kept at tier %d, and tier %d %s; nothing was changed; start with the configuration of tier %[1]d, "+
 		"or give that to `likectl migrate -c FILE --to %[2]d --execute`", served, own, harm)
 }
 
 func errBesideLowerTier(own, other int, instance string) error {
-	return usage.Errorf("instance %s serves this store at tier %d, and its writes would leave wrong counts at tier %d; nothing was changed; "+
+	return usageerr.Errorf("instance %s serves this store at tier %d, and its writes would leave wrong counts at tier %d; nothing was changed; "+
 		"move the running service with `likectl migrate`, or stop that instance; if it is gone for good, run `likectl migrate evict %s --execute`",
-		instance, other, own, usage.Quoted(instance))
+		instance, other, own, usageerr.Quoted(instance))
 }

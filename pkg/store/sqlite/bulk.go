@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"slices"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 // Blocks, follows and topics are passed as one JSON parameter, so that the same statement works for any number of rows.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"database/sql/driver"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"context"
 	"database/sql/driver"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 const (

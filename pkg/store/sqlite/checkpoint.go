@@ -11,7 +11,7 @@ import (
 
 	"modernc.org/sqlite"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 const (

@@ -3,8 +3,8 @@ package sqlite
 import (
 	"database/sql/driver"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
 
 const (

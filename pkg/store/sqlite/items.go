@@ -4,9 +4,9 @@ import (
 	"context"
 	"database/sql/driver"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 )
 
 const (

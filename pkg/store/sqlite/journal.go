@@ -4,7 +4,7 @@ import (
 	"context"
 	"database/sql/driver"
 
-	"likectl/pkg/journal"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
 )
 

@@ -10,7 +10,7 @@ import (
 	"io/fs"
 	"os"
 
-	"likectl/pkg/usage"
+	"likectl/pkg/base/usageerr"
 )
 
 // Mark lets [CheckWhole] notice lost commits, which SQLite cannot do: a database without its WAL is valid, only older.
@@ -103,10 +103,10 @@ func CheckWhole(ctx context.Context, database string) error {
 	walIsUsed := err != nil || last != inFile
 	walSkipsCommits := walIsUsed && walErr == nil && firstInWAL-inFile > 1
 	if walIsOlder || walSkipsCommits {
-		return usage.Errorf("%s and its -wal file are from different times, as in a copy of a running service, and together they are damaged; "+
+		return usageerr.Errorf("%s and its -wal file are from different times, as in a copy of a running service, and together they are damaged; "+
 			"nothing was changed; copy the folder again while likectl is stopped, or restore a backup; "+
 			"to go on without the likes in the WAL, run `rm -f %s %s`, and then `likectl doctor`",
-			database, usage.Quoted(database+"-wal"), usage.Quoted(markOf(database)))
+			database, usageerr.Quoted(database+"-wal"), usageerr.Quoted(markOf(database)))
 	}
 
 	var acknowledged int32
@@ -124,9 +124,9 @@ func CheckWhole(ctx context.Context, database string) error {
 }
 
 func lostCommits(database, extent string) error {
-	return usage.Errorf("%s %s, which can hold likes and erasures: %[1]s-wal was lost after a crash, or the files were copied while in use; "+
+	return usageerr.Errorf("%s %s, which can hold likes and erasures: %[1]s-wal was lost after a crash, or the files were copied while in use; "+
 		"nothing was changed; put the right files back, or restore a backup into a new folder; "+
-		"to accept the loss, run `rm %[3]s`, and follow docs/backup.md#after-any-restore", database, extent, usage.Quoted(markOf(database)))
+		"to accept the loss, run `rm %[3]s`, and follow docs/backup.md#after-any-restore", database, extent, usageerr.Quoted(markOf(database)))
 }
 
 // applicationID is the offset of a commit's number in page 1.

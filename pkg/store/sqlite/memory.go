@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"sync"
 
-	"likectl/pkg/internal/capped"
+	"likectl/pkg/base/cache/capped"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/pages"
 )

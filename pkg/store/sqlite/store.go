@@ -28,7 +28,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/internal/memlimit"
+	"likectl/pkg/base/cache/memlimit"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"

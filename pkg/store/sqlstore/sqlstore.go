@@ -5,8 +5,9 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/slots"
@@ -16,7 +17,6 @@ import (
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/registry"
-	"likectl/pkg/visibility"
 )
 
 // Joined is one database, or several that are presented as one.

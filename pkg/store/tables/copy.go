@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/shard"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

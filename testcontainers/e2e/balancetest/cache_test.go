@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/e2e/balancetest"

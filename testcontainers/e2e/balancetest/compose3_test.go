@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/e2e/balancetest"
 	"likectl/testcontainers/support/fleet"

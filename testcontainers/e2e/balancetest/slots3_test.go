@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/fleet"
 	"likectl/testcontainers/support/longtest"

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/e2e/balancetest"
 	"likectl/testcontainers/support/longtest"

@@ -14,10 +14,10 @@ import (
 	"github.com/segmentio/kafka-go"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/client"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/e2e/balancetest"

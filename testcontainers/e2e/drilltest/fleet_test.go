@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"

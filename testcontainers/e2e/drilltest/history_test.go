@@ -14,7 +14,7 @@ import (
 
 	"likectl/benchmarks/harness/oldstore"
 	"likectl/benchmarks/workload"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	containers "likectl/testcontainers"
 	harness "likectl/testcontainers/support/fleet"
 )

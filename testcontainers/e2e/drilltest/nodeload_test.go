@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/harness/oldstore"
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	containers "likectl/testcontainers"

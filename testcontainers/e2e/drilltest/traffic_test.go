@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"likectl/benchmarks/workload"
-	"likectl/pkg/auth"
-	"likectl/pkg/retry"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/base/retry"
 )
 
 // feed is a page that a user asked an instance for.

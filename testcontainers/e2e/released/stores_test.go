@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/datadir"
-	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/testcontainers/suites/tiertest"
 )
 

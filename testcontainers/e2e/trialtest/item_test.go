@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/backup"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/export"
 	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
@@ -23,7 +24,6 @@ import (
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/support/memory"
 )
 

@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
-	"likectl/pkg/visibility"
 )
 
 // BulkStore is a store with all that [RunBulk] needs.

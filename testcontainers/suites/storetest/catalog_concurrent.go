@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 )
 
 // testConcurrentPuts changes different fields of one item concurrently. No update may be lost, each result must show

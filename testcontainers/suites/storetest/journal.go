@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 )
 
 // Journaled is a store whose catalog can be cached.

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // HTTPTarget is a running API, seen from outside.

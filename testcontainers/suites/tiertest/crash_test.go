@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/pkg/datadir"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"

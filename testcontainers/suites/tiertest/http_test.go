@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/version"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/memory"
 )

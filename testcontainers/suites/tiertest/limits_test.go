@@ -16,11 +16,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/datadir"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 	"likectl/pkg/version"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/memory"
@@ -119,7 +119,7 @@ func TestALoweredLimit(t *testing.T) {
 	require.NoError(t, err)
 	versions, err := version.New(secret)
 	require.NoError(t, err)
-	like, err := limit.New("like", 100, limit.Limit{Max: 10, Window: time.Hour})
+	like, err := ratelimit.New("like", 100, ratelimit.Limit{Max: 10, Window: time.Hour})
 	require.NoError(t, err)
 	log := slog.New(slog.DiscardHandler)
 	api, err := httpapi.New(httpapi.Config{
@@ -145,10 +145,10 @@ func TestALoweredLimit(t *testing.T) {
 	five, two, none := user(5), user(2), user(1)
 	require.Equal(t, 5, statuses(five, 5))
 	require.Equal(t, 2, statuses(two, 2))
-	require.NoError(t, like.SetLimits(limit.Limit{Max: 4, Window: time.Hour}))
+	require.NoError(t, like.SetLimits(ratelimit.Limit{Max: 4, Window: time.Hour}))
 	require.Zero(t, statuses(five, 5), "5 of 10 used are more than 4")
 	require.Equal(t, 2, statuses(two, 5))
 	require.Equal(t, 4, statuses(none, 10))
-	require.NoError(t, like.SetLimits(limit.Limit{Max: 10, Window: time.Hour}))
+	require.NoError(t, like.SetLimits(ratelimit.Limit{Max: 10, Window: time.Hour}))
 	require.Equal(t, 6, statuses(none, 20), "raised again, it gives only the difference")
 }

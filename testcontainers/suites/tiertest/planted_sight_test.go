@@ -12,12 +12,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/version"
-	"likectl/pkg/visibility"
 	"likectl/testcontainers/support/longtest"
 	"likectl/testcontainers/support/memory"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	apiclient "likectl/pkg/client"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"

@@ -3,7 +3,7 @@ package tiertest_test
 import (
 	"testing"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
 	"likectl/testcontainers/suites/tiertest"
 )
 

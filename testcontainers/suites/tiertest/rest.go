@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // On a busy machine a backend can time out, giving an error or a stale result. These helpers retry until the result is

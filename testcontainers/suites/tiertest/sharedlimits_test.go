@@ -13,10 +13,10 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/auth"
+	"likectl/pkg/access/auth"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 	"likectl/pkg/store/redis/limits"
 	"likectl/pkg/version"
 	containers "likectl/testcontainers"
@@ -30,12 +30,12 @@ import (
 // node is one instance.
 type node struct {
 	url  string
-	like *limit.Limiter
+	like *ratelimit.Limiter
 }
 
 // fleet returns three instances over one service, each with a Redis client and
 // limiters of its own, and a maker of users who call one of them.
-func fleet(t *testing.T, most limit.Limit) (nodes [3]node, user func(likes.UserID, node) limitedUser) {
+func fleet(t *testing.T, most ratelimit.Limit) (nodes [3]node, user func(likes.UserID, node) limitedUser) {
 	t.Helper()
 	c := containers.SharedRedisCluster(t)
 	secret := make([]byte, auth.SecretSize)
@@ -51,14 +51,14 @@ func fleet(t *testing.T, most limit.Limit) (nodes [3]node, user func(likes.UserI
 		store, err := limits.Start(client, limits.Config{Lanes: 2, MaxBatch: 10, MaxQueue: 100, Timeout: 10 * time.Second, Secret: secret})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, store.Close(context.Background())) })
-		cfg := limit.DefaultShared()
+		cfg := ratelimit.DefaultShared()
 		cfg.Timeout = 10 * time.Second // the machine may be busy
 		cfg.Decided = func(shared bool) {
 			if !shared {
 				t.Error("an instance has decided alone")
 			}
 		}
-		shared, err := limit.NewShared(store, cfg)
+		shared, err := ratelimit.NewShared(store, cfg)
 		require.NoError(t, err)
 		nodes[i].like, err = shared.New("like", 100, most)
 		require.NoError(t, err)
@@ -93,7 +93,7 @@ func liked(user func(likes.UserID, node) limitedUser, id likes.UserID, nodes []n
 
 func TestAUsedUpLimitIsResetOnAllInstances(t *testing.T) {
 	const most, window = 3, 3 * time.Second
-	nodes, user := fleet(t, limit.Limit{Max: most, Window: window})
+	nodes, user := fleet(t, ratelimit.Limit{Max: most, Window: window})
 	tiertest.Case(t, 110)
 	begun := time.Now()
 	passed := 0
@@ -130,7 +130,7 @@ func TestAUsedUpLimitIsResetOnAllInstances(t *testing.T) {
 
 func TestAUsedUpLimitOfAllInstances(t *testing.T) {
 	const most = 6
-	nodes, user := fleet(t, limit.Limit{Max: most, Window: time.Hour})
+	nodes, user := fleet(t, ratelimit.Limit{Max: most, Window: time.Hour})
 	tiertest.Case(t, 111)
 	require.Equal(t, most, liked(user, 1, nodes[:], 4*most))
 	for _, n := range nodes {
@@ -149,12 +149,12 @@ func TestAUsedUpLimitOfAllInstances(t *testing.T) {
 }
 
 func TestALoweredLimitOfAllInstances(t *testing.T) {
-	nodes, user := fleet(t, limit.Limit{Max: 10, Window: time.Hour})
+	nodes, user := fleet(t, ratelimit.Limit{Max: 10, Window: time.Hour})
 	tiertest.Case(t, 113)
 	require.Equal(t, 5, liked(user, 5, nodes[:], 5))
 	require.Equal(t, 2, liked(user, 2, nodes[:], 2))
 	for i := range nodes { // one instance after another, as a configuration is rolled out
-		require.NoError(t, nodes[i].like.SetLimits(limit.Limit{Max: 4, Window: time.Hour}))
+		require.NoError(t, nodes[i].like.SetLimits(ratelimit.Limit{Max: 4, Window: time.Hour}))
 		require.Zero(t, liked(user, 5, nodes[i:i+1], 3), "5 of 10 used are more than 4")
 		require.Zero(t, liked(user, 5, nodes[:], 6), "an instance gave calls back")
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // Traffic is a group of clients that run in the background, until Stop or the end of the test.

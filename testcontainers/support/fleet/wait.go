@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 const firstPause, longestPause = 5 * time.Millisecond, 100 * time.Millisecond

@@ -4,9 +4,9 @@ import (
 	"context"
 	"maps"
 
+	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/visibility"
 )
 
 // catalog holds items, blocks and follows. The service's mutex guards it.

@@ -7,14 +7,14 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 )
 
 var (
-	_ spool.Queue    = (*Spool)(nil)
-	_ ladder.Breaker = (*Guard)(nil)
+	_ spool.Queue     = (*Spool)(nil)
+	_ breaker.Breaker = (*Guard)(nil)
 )
 
 // Spool simulates one machine's spool, which survives process restarts. The zero value is empty.
@@ -106,14 +106,14 @@ type Guard struct {
 	until time.Time
 }
 
-// Up implements [ladder.Breaker].
+// Up implements [breaker.Breaker].
 func (g *Guard) Up() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return !time.Now().Before(g.until)
 }
 
-// Do implements [ladder.Breaker].
+// Do implements [breaker.Breaker].
 func (g *Guard) Do(ctx context.Context, step func(context.Context) error) error {
 	if !g.Up() {
 		return Away("the backend")

@@ -4,7 +4,7 @@ package changelog
 import (
 	"context"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
@@ -13,16 +13,16 @@ import (
 // ChangeLog is the client. A nil ChangeLog announces nothing.
 type ChangeLog struct {
 	near.ChangeLog
-	guard ladder.Breaker
+	guard breaker.Breaker
 }
 
 // ChangeLogOf returns the log of a shared cache, or nil if it has none.
-func ChangeLogOf(shared store.Cells, guard ladder.Breaker) *ChangeLog {
+func ChangeLogOf(shared store.Cells, guard breaker.Breaker) *ChangeLog {
 	cache, ok := shared.(near.ChangeLog)
 	if !ok {
 		return nil
 	}
-	return &ChangeLog{ChangeLog: cache, guard: ladder.OrTrusted(guard)}
+	return &ChangeLog{ChangeLog: cache, guard: breaker.OrTrusted(guard)}
 }
 
 // Announce implements [near.ChangeLog]. The log is on one node, so its failures do not count for the circuit breaker.

@@ -18,7 +18,7 @@ import (
 	"fmt"
 	"sync"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
@@ -32,7 +32,7 @@ type Config struct {
 	Cache  store.BlockCache
 	// Guard is the cache's circuit breaker. Filters are not used while the breaker is open. Failed filter requests are not
 	// reported to the breaker, because one failed node must not open it for the whole Redis cluster.
-	Guard ladder.Breaker
+	Guard breaker.Breaker
 }
 
 // Filter holds the Bloom filters of one database. It is safe for concurrent use. A nil Filter never rules out an edge.
@@ -50,7 +50,7 @@ type Filter struct {
 
 // New returns the filters of the database with the given number.
 func New(database int, cfg Config) *Filter {
-	cfg.Guard = ladder.OrTrusted(cfg.Guard)
+	cfg.Guard = breaker.OrTrusted(cfg.Guard)
 	return &Filter{cfg: cfg, prefix: fmt.Sprintf("%s:%d:", cfg.Topic, database), committed: map[int]header{}}
 }
 

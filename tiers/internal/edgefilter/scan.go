@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
 )
 

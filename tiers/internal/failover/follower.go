@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
 )
 

@@ -5,16 +5,16 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
 // Pages answers one request's reads from the replica, if a tier without caches cannot read its primary in time.
 type Pages struct {
 	Primary likes.PageReader
-	Breaker ladder.Breaker
+	Breaker breaker.Breaker
 	Replica *Replica
 	// Patience is the time after which the replica is asked too.
 	Patience time.Duration

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
@@ -18,7 +18,7 @@ import (
 type Replica struct {
 	Follower
 	Server  *postgres.Replica
-	Breaker ladder.Breaker
+	Breaker breaker.Breaker
 
 	behind atomic.Int64
 }

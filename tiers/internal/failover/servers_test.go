@@ -13,11 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/tiers/internal/failover"
@@ -54,7 +54,7 @@ func openReplica(t *testing.T, dsn string) *postgres.Replica {
 // follow returns a replica that reads from a server, once the two polls have been compared.
 func follow(t *testing.T, server *postgres.Replica, primary, replica failover.Poll) *failover.Replica {
 	t.Helper()
-	r := &failover.Replica{Server: server, Breaker: ladder.OrTrusted(nil)}
+	r := &failover.Replica{Server: server, Breaker: breaker.OrTrusted(nil)}
 	r.Primary = primary
 	r.Replica = replica
 	r.MaxLag = time.Minute

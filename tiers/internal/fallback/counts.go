@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/cells"
-	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/coalesce"
+	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/likes"
 )
 

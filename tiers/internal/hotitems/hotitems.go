@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 )

@@ -13,8 +13,8 @@ import (
 	"os"
 	"time"
 
-	"likectl/pkg/clock"
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -31,7 +31,7 @@ const (
 	// second in the future, and the next holder must not repeat them.
 	reuseDelay = time.Minute
 	// driftDivisor makes this process treat its lease as shorter by one part in 500, to allow for clock drift between
-	// this machine and the database. That is five times the combined drift that pkg/clock assumes.
+	// this machine and the database. That is five times the combined drift that pkg/base/clock assumes.
 	driftDivisor = 500
 	// leaveTimeout is the timeout for releasing the id. If the release fails, the lease expires by itself.
 	leaveTimeout = 2 * time.Second

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/clock"
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/bubbletest"

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/changelog"
@@ -144,7 +144,7 @@ func startAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks Agg
 func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	guard := ladder.OrTrusted(b.LogGuard)
+	guard := breaker.OrTrusted(b.LogGuard)
 	for {
 		select {
 		case <-ctx.Done():
@@ -216,12 +216,12 @@ func (a *Aggregator) Behind() []Behind {
 type applier struct {
 	n          int // the database's number
 	db         Database
-	guard      ladder.Breaker
+	guard      breaker.Breaker
 	topic      string
 	maps       store.SlotMaps // source of the slot map; nil if slots never move
 	always     owned          // this database's slots, used only if maps is nil
 	backs      Backends
-	cacheGuard ladder.Breaker
+	cacheGuard breaker.Breaker
 	dead       store.Log
 	cfg        AggregatorConfig
 	hooks      AggregatorHooks
@@ -278,8 +278,8 @@ func ownedIn(m *store.SlotMap, cluster int) (o owned) {
 
 func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, without omit) *applier {
 	p := &applier{
-		n: n, db: c.Database, guard: ladder.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
-		cacheGuard: ladder.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, usersets.Source{}), setSource: c.Sets,
+		n: n, db: c.Database, guard: breaker.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
+		cacheGuard: breaker.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, usersets.Source{}), setSource: c.Sets,
 		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
 		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: changelog.ChangeLogOf(b.Cells, b.CacheGuard),
 	}
@@ -389,7 +389,7 @@ func (p *applier) blind() bool {
 	p.mu.Lock()
 	unpolled := time.Since(p.polledAt)
 	p.mu.Unlock()
-	if ladder.OrTrusted(p.backs.LogGuard).Up() {
+	if breaker.OrTrusted(p.backs.LogGuard).Up() {
 		p.blindAt = time.Time{}
 	} else if p.blindAt.IsZero() {
 		p.blindAt = time.Now()

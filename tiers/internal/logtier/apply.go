@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"likectl/pkg/batch"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

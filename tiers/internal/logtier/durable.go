@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/killpoint"
+	"likectl/pkg/base/killpoint"
 	"likectl/pkg/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/batch"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/likes"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 )

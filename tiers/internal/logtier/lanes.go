@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 )
@@ -204,7 +204,7 @@ func (p *applier) lookUp(ctx context.Context, n int, query func(ctx context.Cont
 		switch err := p.guard.Do(ctx, func(ctx context.Context) error { return query(ctx, i, j) }); {
 		case err == nil:
 			i = j
-		case j-i == 1 || !retry.Temporary(err) || ladder.Refused(err) || ctx.Err() != nil:
+		case j-i == 1 || !retry.Temporary(err) || breaker.Refused(err) || ctx.Err() != nil:
 			return err
 		default:
 			p.lookupSize.Store(int64(max((j-i)/4, 1)))

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/batch"
-	"likectl/pkg/clock"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
@@ -90,7 +90,7 @@ func onBench(t *testing.T, spools bool, do func(t *testing.T, b *bench), changes
 		b := &bench{node: k, clock: clock.New(5), log: &stubbornLog{queue: queue{k}}, t: t}
 		back := logtier.Backends{
 			Slots: w.slots, Topic: "likes", Log: b.log, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: b.clock,
-			Clusters: []logtier.Cluster{{Database: ledger{k, w.dbs[0]}, Sets: ledger{k, w.dbs[0]}}}, SetCache: simtest.Sets{Node: k.Node}, CacheGuard: ladder.Trusted{}, LogGuard: ladder.Trusted{},
+			Clusters: []logtier.Cluster{{Database: ledger{k, w.dbs[0]}, Sets: ledger{k, w.dbs[0]}}}, SetCache: simtest.Sets{Node: k.Node}, CacheGuard: breaker.Trusted{}, LogGuard: breaker.Trusted{},
 		}
 		own := logtier.Own{}
 		for _, change := range changes {

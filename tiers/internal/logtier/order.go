@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/admission"
+	"likectl/pkg/base/admission"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

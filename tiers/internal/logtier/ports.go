@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/clock"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/shard"
@@ -26,7 +26,7 @@ type Database interface {
 // Cluster is a database with an optional circuit breaker.
 type Cluster struct {
 	Database
-	Guard ladder.Breaker
+	Guard breaker.Breaker
 	// EdgeStore is nil at tier 3, where the database has the edges.
 	EdgeStore EdgeStore
 	// Slots stores the database's slot map. It is nil if slots never move.
@@ -76,7 +76,7 @@ type Backends struct {
 	// Brokers, if not nil, lets the other partitions go on while one of the log's leaders is down.
 	Brokers store.Brokers
 	// LogGuard and CacheGuard are optional circuit breakers.
-	LogGuard, CacheGuard ladder.Breaker
+	LogGuard, CacheGuard breaker.Breaker
 	// ReadTimeout replaces the default read timeout if it is longer. Set it if a store is configured with a long timeout.
 	ReadTimeout time.Duration
 }

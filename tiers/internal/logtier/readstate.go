@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/admission"
+	"likectl/pkg/base/admission"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

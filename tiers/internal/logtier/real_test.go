@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/batch"
-	"likectl/pkg/clock"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
@@ -22,7 +22,7 @@ func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtie
 	sp.Use(k.Node)
 	b := logtier.Backends{
 		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: recents{simtest.Recents{Node: k.Node}, k}, Beats: beats{k}, Clock: c,
-		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: ladder.Trusted{}, SetCache: k.setCache(), SetSlot: k.setSlot, Brokers: queue{k},
+		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: breaker.Trusted{}, SetCache: k.setCache(), SetSlot: k.setSlot, Brokers: queue{k},
 		SpreadEvents: func() bool { return k.N == 0 || k.Seed%2 == 0 },
 	}
 	for _, db := range k.dbs {

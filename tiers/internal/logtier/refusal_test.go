@@ -6,15 +6,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 )
 
 // A refusal that passed for a failed write would suspend the probes that close the breaker, again with every retry.
 func TestAWindowWithRepeatsReportsTheBreakersRefusal(t *testing.T) {
 	down := func(context.Context) error { return likes.ErrUnavailable }
-	database, err := ladder.NewBackend(ladder.BackendConfig{
-		Name: "postgres", Role: ladder.Primary, Means: "likes wait", Policy: ladder.CounterDBPolicy(), Probe: down,
+	database, err := breaker.NewBackend(breaker.BackendConfig{
+		Name: "postgres", Role: breaker.Primary, Means: "likes wait", Policy: breaker.CounterDBPolicy(), Probe: down,
 	})
 	require.NoError(t, err)
 	for database.Up() {
@@ -24,5 +24,5 @@ func TestAWindowWithRepeatsReportsTheBreakersRefusal(t *testing.T) {
 	l.guard = database
 	l.ops = []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}}}
 	l.unread = []int{0}
-	require.True(t, ladder.Refused(l.correctUnread(t.Context(), nil)))
+	require.True(t, breaker.Refused(l.correctUnread(t.Context(), nil)))
 }

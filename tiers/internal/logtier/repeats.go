@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/event"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -45,7 +45,7 @@ func (l *lane) correctUnread(ctx context.Context, writes []store.Write) error {
 		}
 		return err
 	})
-	if ladder.Refused(err) { // reported as a failed write, it would keep the breaker open
+	if breaker.Refused(err) { // reported as a failed write, it would keep the breaker open
 		return err
 	}
 

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"likectl/pkg/batch"
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/cells"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/near"
@@ -158,13 +158,13 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 
 // prepareBackends gives each backend a circuit breaker, and each database its record of heartbeats.
 func (s *Service) prepareBackends() {
-	s.LogGuard = ladder.OrTrusted(s.LogGuard)
-	s.CacheGuard = ladder.OrTrusted(s.CacheGuard)
+	s.LogGuard = breaker.OrTrusted(s.LogGuard)
+	s.CacheGuard = breaker.OrTrusted(s.CacheGuard)
 
 	s.Clusters = slices.Clone(s.Clusters)
 	s.beats = make([]beats, len(s.Clusters))
 	for i := range s.Clusters {
-		s.Clusters[i].Guard = ladder.OrTrusted(s.Clusters[i].Guard)
+		s.Clusters[i].Guard = breaker.OrTrusted(s.Clusters[i].Guard)
 		s.beats[i].init(s.parts)
 	}
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/killpoint"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/killpoint"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
@@ -181,7 +181,7 @@ func (l *lane) touches(k store.Key, partition int) {
 
 // failed handles a failed window of the given size.
 func (l *lane) failed(ctx context.Context, err error, events int) {
-	if events > 1 && !ladder.Refused(err) && (errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)) {
+	if events > 1 && !breaker.Refused(err) && (errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)) {
 		l.most = events / 2 // the window may have been too large for the statement timeout
 	}
 	switch {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
@@ -116,7 +116,7 @@ type node struct {
 	*world
 	noLog    time.Time // until then the log is out of reach
 	noLeader time.Time // the same for the partition leaderless
-	ofLog    ladder.Breaker
+	ofLog    breaker.Breaker
 	island   time.Time // until then every database is out of reach
 	hang     time.Time // until then reads of databases stand still, while their context lasts
 	// Until slowBeats, reads of heartbeats leave out those of the first database.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
@@ -58,7 +58,7 @@ type LedgerConfig struct {
 	Turns    store.TopicTurns
 	Recounts recount.Recounts
 	// Guard is the circuit breaker of the edge store, Registers.
-	Guard    ladder.Breaker
+	Guard    breaker.Breaker
 	Filter   *edgefilter.Filter
 	Observer Observer
 	// Alone reports whether this tier is the only one that accepts writes. During a migration, another tier may accept them too.
@@ -100,7 +100,7 @@ type Ledger struct {
 
 // NewLedger returns a Ledger. Close the Ledger only after closing the aggregator that uses it.
 func NewLedger(db Database, cfg LedgerConfig) *Ledger {
-	cfg.Guard = ladder.OrTrusted(cfg.Guard)
+	cfg.Guard = breaker.OrTrusted(cfg.Guard)
 	if cfg.Looked == nil {
 		cfg.Looked = func(string, int, int) {}
 	}
@@ -126,9 +126,9 @@ func OfRegisters(err error) bool { return errors.As(err, new(registersError)) }
 
 // DatabaseGuard wraps the circuit breaker of a ledger's database, and hides failures of the edge store from it. Counts
 // therefore stay readable while only the edge store is down.
-type DatabaseGuard struct{ ladder.Breaker }
+type DatabaseGuard struct{ breaker.Breaker }
 
-// Do implements [ladder.Breaker].
+// Do implements [breaker.Breaker].
 func (g DatabaseGuard) Do(ctx context.Context, step func(context.Context) error) error {
 	var other error
 	err := g.Breaker.Do(ctx, func(ctx context.Context) error {

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/lifecycle"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/pace"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/pace"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"
 	"likectl/pkg/store/recount"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/base/killpoint"
 	"likectl/pkg/fold"
-	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/recount"

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"likectl/pkg/killpoint"
+	"likectl/pkg/base/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"

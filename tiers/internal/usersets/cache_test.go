@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/simtest"
@@ -50,7 +50,7 @@ func onRig(t *testing.T, length int, delay time.Duration, test func(*testing.T, 
 	simtest.Bubble(t, func(t *testing.T) {
 		r := &rig{world: simtest.NewWorld(1, "none"), length: length, delay: delay}
 		r.world.Without.Youth = true
-		db := Database{Edges: simtest.Histories{SetSource: r}, Guard: ladder.Trusted{}.Do}
+		db := Database{Edges: simtest.Histories{SetSource: r}, Guard: breaker.Trusted{}.Do}
 		redis := simtest.NotedSets{Sets: simtest.Sets{Node: r.world.NewNode("api", 0, 0, 0)}}
 		r.Cache = New(redis, nil, Source{Whole: db.Read, Items: new(Lister).In(db)})
 		ctx, stop := context.WithCancel(t.Context())

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/base/pace"
 	"likectl/pkg/likes"
-	"likectl/pkg/pace"
 )
 
 const (

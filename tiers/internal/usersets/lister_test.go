@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/simtest"
@@ -40,7 +40,7 @@ func newDisk(databases, length int) *disk {
 	for i := range databases {
 		part := &databaseOnDisk{disk: d, first: 1 + i*length}
 		d.parts = append(d.parts, part)
-		all = append(all, Database{Edges: simtest.Histories{SetSource: part}, Guard: ladder.Trusted{}.Do, Others: databases - 1})
+		all = append(all, Database{Edges: simtest.Histories{SetSource: part}, Guard: breaker.Trusted{}.Do, Others: databases - 1})
 	}
 	d.list = new(Lister).In(all...)
 	return d

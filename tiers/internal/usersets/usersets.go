@@ -21,8 +21,8 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/coalesce"
-	"likectl/pkg/ladder"
+	"likectl/pkg/base/batch/coalesce"
+	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
@@ -58,7 +58,7 @@ func (g Generation) With(n int64) Generation {
 // Cache reads, fills and evicts user sets in the shared cache. It is safe for concurrent use. A nil Cache has no sets.
 type Cache struct {
 	shared Editor
-	guard  ladder.Breaker
+	guard  breaker.Breaker
 	source Source
 	loads  *coalesce.Reader[wanted, Set]
 	turns  *fallback.Queue[wanted, Set]
@@ -70,7 +70,7 @@ type Cache struct {
 }
 
 // New returns a Cache, or nil if shared is nil. The source may be zero if the caller reads no sets.
-func New(shared store.SetCache, guard ladder.Breaker, source Source) *Cache {
+func New(shared store.SetCache, guard breaker.Breaker, source Source) *Cache {
 	if shared == nil {
 		return nil
 	}
@@ -78,7 +78,7 @@ func New(shared store.SetCache, guard ladder.Breaker, source Source) *Cache {
 	if !ok {
 		editor = evicting{shared}
 	}
-	c := &Cache{shared: editor, guard: ladder.OrTrusted(guard), source: source, loading: make(chan struct{}, maxLoads), backoff: newBackoff()}
+	c := &Cache{shared: editor, guard: breaker.OrTrusted(guard), source: source, loading: make(chan struct{}, maxLoads), backoff: newBackoff()}
 	c.markers = newMarkerQueue()
 	c.loads = coalesce.New(maxLoads, loadBatch, c.loadIfFree)
 	c.turns = fallback.NewQueue(fallback.Limits{MaxKeys: loadBatch, PerKey: 2 * time.Millisecond, Timeout: 2 * readTimeout}, c.load)

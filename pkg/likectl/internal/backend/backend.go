@@ -6,17 +6,17 @@ import (
 	"context"
 	"log/slog"
 
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/cache/journal"
+	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/changes"
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
-	"likectl/pkg/journal"
-	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/registry"
-	"likectl/pkg/visibility"
 )
 
 // Store is the part of an SQL store that tier 1 and its features use.

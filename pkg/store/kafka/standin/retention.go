@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
 )
 
 // maxDoubt is how far the clock may be ahead of the steady time during a sweep. kfake goes by the clock, and the steady time

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"likectl/pkg/clock"
+	"likectl/pkg/base/clock"
 )
 
 // Broker is an in-process substitute for Kafka. It listens on a local port.

@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/limit"
+	"likectl/pkg/access/ratelimit"
 	containers "likectl/testcontainers"
 )
 
@@ -21,7 +21,7 @@ import (
 func BenchmarkTake(b *testing.B) {
 	i := open(b, containers.SharedRedisCluster(b))
 	l := i.limiter(b,
-		limit.Limit{Max: limit.MaxCalls, Window: time.Minute}, limit.Limit{Max: limit.MaxCalls, Window: day})
+		ratelimit.Limit{Max: ratelimit.MaxCalls, Window: time.Minute}, ratelimit.Limit{Max: ratelimit.MaxCalls, Window: day})
 	var key atomic.Int64
 	for _, c := range []struct {
 		name    string

@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/limit"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/store/redis/limits"
 	containers "likectl/testcontainers"
 )
@@ -24,14 +24,14 @@ func remaining(status string) (all []string) {
 }
 
 // brisk has the times of production.
-func brisk(cfg *limits.Config, shared *limit.SharedConfig) {
-	d := limit.DefaultShared()
+func brisk(cfg *limits.Config, shared *ratelimit.SharedConfig) {
+	d := ratelimit.DefaultShared()
 	cfg.Timeout, shared.Timeout, shared.OpenFor = d.Timeout, d.Timeout, d.OpenFor
 }
 
 func TestScriptsThatAreForgottenAreSentAgain(t *testing.T) {
 	i := open(t, containers.SharedRedisCluster(t))
-	l := i.limiter(t, limit.Limit{Max: 5, Window: hour})
+	l := i.limiter(t, ratelimit.Limit{Max: 5, Window: hour})
 	require.Equal(t, 2, allowed(t, l, "k", 2))
 	require.NoError(t, i.client.ForEachMaster(t.Context(), func(ctx context.Context, r *redis.Client) error { return r.ScriptFlush(ctx).Err() }))
 	var wg sync.WaitGroup
@@ -46,9 +46,9 @@ func TestScriptsThatAreForgottenAreSentAgain(t *testing.T) {
 func TestWhileRedisGivesNoAnswerEachInstanceDecides(t *testing.T) {
 	c := containers.SharedRedisCluster(t)
 	a, b := open(t, c, brisk), open(t, c, brisk)
-	five := limit.Limit{Max: 10, Window: hour}
+	five := ratelimit.Limit{Max: 10, Window: hour}
 	la, lb := a.limiter(t, five), b.limiter(t, five)
-	warm := func(l *limit.Limiter, i *instance, key string) {
+	warm := func(l *ratelimit.Limiter, i *instance, key string) {
 		require.Eventually(t, func() bool {
 			before := i.byStore.Load()
 			take(t, l, key)
@@ -63,8 +63,8 @@ func TestWhileRedisGivesNoAnswerEachInstanceDecides(t *testing.T) {
 	failed := a.failed.Load()
 	c.Pause(t)
 	slow := 0
-	passed := map[*limit.Limiter]int{}
-	for _, l := range []*limit.Limiter{la, lb} {
+	passed := map[*ratelimit.Limiter]int{}
+	for _, l := range []*ratelimit.Limiter{la, lb} {
 		for range 20 {
 			begun := time.Now()
 			if take(t, l, "k").Allowed {
@@ -82,7 +82,7 @@ func TestWhileRedisGivesNoAnswerEachInstanceDecides(t *testing.T) {
 	}
 
 	c.Unpause(t)
-	var d limit.Decision
+	var d ratelimit.Decision
 	require.Eventually(t, func() bool {
 		before := a.byStore.Load()
 		var err error
@@ -98,7 +98,7 @@ func TestWhileRedisGivesNoAnswerEachInstanceDecides(t *testing.T) {
 func TestAReplicaThatIsPromotedGoesOnCounting(t *testing.T) {
 	c := containers.StartRedisCluster(t)
 	i := open(t, c) // all calls are to be counted in Redis
-	l := i.limiter(t, limit.Limit{Max: 10, Window: hour})
+	l := i.limiter(t, ratelimit.Limit{Max: 10, Window: hour})
 	name := i.store.Name("like", "k")
 	require.Eventually(t, func() bool { take(t, l, "warm"); return i.byStore.Load() > 0 }, time.Minute, 10*time.Millisecond)
 	require.Equal(t, 10, allowed(t, l, "k", 10))

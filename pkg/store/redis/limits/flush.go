@@ -8,7 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"likectl/pkg/limit"
+	"likectl/pkg/access/ratelimit"
 )
 
 // group holds identical rate-limit requests from one batch. A single script call decides them all, in order. Many
@@ -18,14 +18,14 @@ type group struct {
 	calls int   // that they want in all
 	cmd   *redis.Cmd
 	// claimed is the usage if cmd is a claim of an idle key, and succeeds.
-	claimed *limit.Usage
+	claimed *ratelimit.Usage
 }
 
 // groupKey is the map key by which identical requests are grouped. Limits can be compared by pointer, because changing
 // the limits always creates a new slice.
 type groupKey struct {
 	key    string
-	limits *limit.Limit
+	limits *ratelimit.Limit
 	look   bool
 }
 
@@ -147,7 +147,7 @@ func (s *Store) answer(ctx context.Context, g *group, ops []op, asked time.Time,
 }
 
 // parse decodes the script's reply: the time, the number of granted calls, and the state of each of the n limits.
-func parse(cmd *redis.Cmd, n int) (now, granted int64, u limit.Usage, err error) {
+func parse(cmd *redis.Cmd, n int) (now, granted int64, u ratelimit.Usage, err error) {
 	reply, err := cmd.Int64Slice()
 	if err != nil {
 		return 0, 0, u, fmt.Errorf("take calls in redis: %w", err)
@@ -158,7 +158,7 @@ func parse(cmd *redis.Cmd, n int) (now, granted int64, u limit.Usage, err error)
 	}
 	for i := range n {
 		r := reply[2+each*i:]
-		u.Windows[i] = limit.Standing{
+		u.Windows[i] = ratelimit.Standing{
 			Remaining: int(r[0]), Reset: time.Duration(r[1]) * time.Microsecond, Wait: time.Duration(r[2]) * time.Microsecond,
 		}
 	}

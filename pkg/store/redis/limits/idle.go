@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"likectl/pkg/limit"
+	"likectl/pkg/access/ratelimit"
 )
 
 // Most calls come from a key whose quota is full, and Redis holds nothing for such a key. SET NX then stores what take.lua
@@ -52,7 +52,7 @@ func (k *idleKeys) node(ctx context.Context, key string) string {
 func (k *idleKeys) millis(t time.Time) uint32 { return uint32(t.Sub(k.began).Milliseconds()) } //nolint:gosec // it may wrap
 
 // used records that a key exists until its quota is full again.
-func (k *idleKeys) used(o *op, u *limit.Usage, now time.Time) {
+func (k *idleKeys) used(o *op, u *ratelimit.Usage, now time.Time) {
 	var life time.Duration
 	for _, w := range u.Windows {
 		life = max(life, w.Reset)
@@ -62,7 +62,7 @@ func (k *idleKeys) used(o *op, u *limit.Usage, now time.Time) {
 
 // claim returns a command that charges one call if the key is idle, with the resulting usage. It returns nil if the script
 // should decide.
-func (k *idleKeys) claim(ctx context.Context, o *op, now time.Time) (_ *redis.Cmd, u limit.Usage) {
+func (k *idleKeys) claim(ctx context.Context, o *op, now time.Time) (_ *redis.Cmd, u ratelimit.Usage) {
 	seen := k.busy[o.hash%uint64(len(k.busy))].Load()
 	if o.Look || seen>>32 == o.hash>>32 && int32(uint32(seen)-k.millis(now)) > 0 { //nolint:gosec // the difference of wrapping times
 		return nil, u
@@ -78,7 +78,7 @@ func (k *idleKeys) claim(ctx context.Context, o *op, now time.Time) (_ *redis.Cm
 		level, most := l.Window.Microseconds(), int64(l.Max)
 		state = strconv.AppendInt(append(state, ' '), int64(l.Window/time.Second), 10)
 		state = strconv.AppendInt(append(strconv.AppendInt(append(state, ':'), most, 10), ':'), level, 10)
-		w := limit.Standing{Remaining: l.AtOnce() - 1, Reset: time.Duration((level+most-1)/most) * time.Microsecond}
+		w := ratelimit.Standing{Remaining: l.AtOnce() - 1, Reset: time.Duration((level+most-1)/most) * time.Microsecond}
 		if w.Remaining == 0 {
 			w.Wait = w.Reset
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/limit"
+	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/store/redis/limits"
 	containers "likectl/testcontainers"
 )
@@ -21,7 +21,7 @@ func TestAnIdleKeyNeedsNoScript(t *testing.T) {
 	c := containers.SharedRedisCluster(t)
 	var sent []string
 	var i *instance
-	i = open(t, c, func(cfg *limits.Config, _ *limit.SharedConfig) {
+	i = open(t, c, func(cfg *limits.Config, _ *ratelimit.SharedConfig) {
 		cfg.Send = func(ctx context.Context, _ []string, cmds []redis.Cmder) {
 			for _, cmd := range cmds {
 				sent = append(sent, cmd.Name())
@@ -30,13 +30,13 @@ func TestAnIdleKeyNeedsNoScript(t *testing.T) {
 		}
 	})
 	state, n := regexp.MustCompile(`^(\d+) (.+)$`), 0
-	for _, all := range [][]limit.Limit{
+	for _, all := range [][]ratelimit.Limit{
 		{{Max: 31, Window: time.Minute}},
 		{{Max: 31, Window: time.Minute, Burst: 1}},
 		{{Max: 7, Window: 3 * time.Second, Burst: 2}, {Max: 50_000, Window: day}},
 	} {
-		ask := func(of *instance) (u limit.Usage, stored []string) {
-			u, err := of.store.Take(t.Context(), limit.Request{Bucket: "like", Key: strconv.Itoa(n), Limits: all})
+		ask := func(of *instance) (u ratelimit.Usage, stored []string) {
+			u, err := of.store.Take(t.Context(), ratelimit.Request{Bucket: "like", Key: strconv.Itoa(n), Limits: all})
 			require.NoError(t, err)
 			return u, state.FindStringSubmatch(i.client.Get(t.Context(), i.store.Name("like", strconv.Itoa(n))).Val())
 		}
@@ -48,7 +48,7 @@ func TestAnIdleKeyNeedsNoScript(t *testing.T) {
 				require.True(t, time.Now().Before(deadline), what)
 			}
 		}
-		var want limit.Usage
+		var want ratelimit.Usage
 		var wantState []string
 		until("the script's value", func() bool {
 			want, wantState = ask(open(t, c)) // a new instance knows no clock

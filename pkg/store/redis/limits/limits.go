@@ -24,9 +24,9 @@ import (
 	"github.com/dchest/siphash"
 	"github.com/redis/go-redis/v9"
 
-	"likectl/pkg/batch"
+	"likectl/pkg/access/ratelimit"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
 )
 
 //go:embed take.lua
@@ -50,10 +50,10 @@ type Config struct {
 // Default returns the default configuration. The number of queues (Lanes) is small, so that many requests share a
 // pipeline. It is greater than one, so that round trips overlap.
 func Default(secret []byte) Config {
-	return Config{Lanes: 2, MaxBatch: 256, MaxQueue: 8192, Timeout: limit.DefaultShared().Timeout, Secret: secret}
+	return Config{Lanes: 2, MaxBatch: 256, MaxQueue: 8192, Timeout: ratelimit.DefaultShared().Timeout, Secret: secret}
 }
 
-// Store is a limit.Store. It is safe for concurrent use.
+// Store is a ratelimit.Store. It is safe for concurrent use.
 type Store struct {
 	client  redis.UniversalClient
 	cfg     *Config
@@ -64,11 +64,11 @@ type Store struct {
 	batcher *batch.Batcher[op, answer]
 }
 
-var _ limit.Store = (*Store)(nil)
+var _ ratelimit.Store = (*Store)(nil)
 
 // op is a pending request with its Redis key.
 type op struct {
-	limit.Request
+	ratelimit.Request
 
 	key  string
 	hash uint64
@@ -77,7 +77,7 @@ type op struct {
 func (o *op) calls() int { return 1 + o.More }
 
 type answer struct {
-	usage limit.Usage
+	usage ratelimit.Usage
 	err   error
 }
 
@@ -111,16 +111,16 @@ func Start(client redis.UniversalClient, cfg Config) (*Store, error) {
 func (s *Store) Close(ctx context.Context) error { return s.batcher.Close(ctx) }
 
 // Take decides whether to allow the calls of a request. It fails with a Redis error, the context's error, or likes.ErrOverloaded.
-func (s *Store) Take(ctx context.Context, r limit.Request) (limit.Usage, error) {
+func (s *Store) Take(ctx context.Context, r ratelimit.Request) (ratelimit.Usage, error) {
 	key, hash := s.name(r.Bucket, r.Key)
 	lane := int(hash % s.lanes) //nolint:gosec // the remainder is less than the number of lanes
 	var out [1]batch.Answer[answer]
 	s.batcher.Do(ctx, []op{{r, key, hash}}, []int{lane}, out[:])
 	switch err := out[0].Err; {
 	case errors.Is(err, likes.ErrUncertain):
-		return limit.Usage{}, fmt.Errorf("take a call in redis: no answer in time, it may be counted: %w", context.Cause(ctx))
+		return ratelimit.Usage{}, fmt.Errorf("take a call in redis: no answer in time, it may be counted: %w", context.Cause(ctx))
 	case err != nil:
-		return limit.Usage{}, fmt.Errorf("take a call in redis: %w", err)
+		return ratelimit.Usage{}, fmt.Errorf("take a call in redis: %w", err)
 	}
 	return out[0].Res.usage, out[0].Res.err
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/access/ratelimit"
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/limit"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/redis/limits"
 	containers "likectl/testcontainers"
 )
@@ -27,21 +27,21 @@ func TestMain(m *testing.M) { containers.Main(m) }
 type instance struct {
 	client *redis.ClusterClient
 	store  *limits.Store
-	shared *limit.Shared
+	shared *ratelimit.Shared
 
 	byStore, alone, failed atomic.Int64 // decisions, and questions without an answer
 }
 
 // open returns an instance with a client of its own. Its secret, and so its keys,
 // are the test's.
-func open(tb testing.TB, c *containers.RedisCluster, change ...func(*limits.Config, *limit.SharedConfig)) *instance {
+func open(tb testing.TB, c *containers.RedisCluster, change ...func(*limits.Config, *ratelimit.SharedConfig)) *instance {
 	tb.Helper()
 	i := &instance{client: redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: c.Addrs(), ContextTimeoutEnabled: true, MaxRetries: -1, DialerRetries: 1,
 		ClusterStateReloadInterval: 200 * time.Millisecond,
 	})}
 	tb.Cleanup(func() { _ = i.client.Close() })
-	cfg, sharedCfg := limits.Default([]byte("a secret of the test "+tb.Name())), limit.DefaultShared()
+	cfg, sharedCfg := limits.Default([]byte("a secret of the test "+tb.Name())), ratelimit.DefaultShared()
 	// Use long timeouts for a busy machine. Timeout tests set their own.
 	cfg.Timeout, sharedCfg.Timeout = 10*time.Second, 10*time.Second
 	sharedCfg.Decided = func(byStore bool) {
@@ -62,19 +62,19 @@ func open(tb testing.TB, c *containers.RedisCluster, change ...func(*limits.Conf
 	i.store, err = limits.Start(i.client, cfg)
 	require.NoError(tb, err)
 	tb.Cleanup(func() { require.NoError(tb, i.store.Close(context.Background())) })
-	i.shared, err = limit.NewShared(i.store, sharedCfg)
+	i.shared, err = ratelimit.NewShared(i.store, sharedCfg)
 	require.NoError(tb, err)
 	return i
 }
 
-func (i *instance) limiter(tb testing.TB, all ...limit.Limit) *limit.Limiter {
+func (i *instance) limiter(tb testing.TB, all ...ratelimit.Limit) *ratelimit.Limiter {
 	tb.Helper()
 	l, err := i.shared.New("like", 1000, all...)
 	require.NoError(tb, err)
 	return l
 }
 
-func take(tb testing.TB, l *limit.Limiter, key string) limit.Decision {
+func take(tb testing.TB, l *ratelimit.Limiter, key string) ratelimit.Decision {
 	tb.Helper()
 	d, err := l.Take(tb.Context(), key)
 	require.NoError(tb, err)
@@ -82,7 +82,7 @@ func take(tb testing.TB, l *limit.Limiter, key string) limit.Decision {
 }
 
 // allowed takes n calls and returns how many passed.
-func allowed(tb testing.TB, l *limit.Limiter, key string, n int) (passed int) {
+func allowed(tb testing.TB, l *ratelimit.Limiter, key string, n int) (passed int) {
 	tb.Helper()
 	for range n {
 		if take(tb, l, key).Allowed {
@@ -104,7 +104,7 @@ func TestInstancesTogetherPassExactlyTheLimit(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 3 {
 		i := open(t, c)
-		l := i.limiter(t, limit.Limit{Max: most, Window: day}, limit.Limit{Max: most + 20, Window: 2 * day})
+		l := i.limiter(t, ratelimit.Limit{Max: most, Window: day}, ratelimit.Limit{Max: most + 20, Window: 2 * day})
 		for range 4 {
 			wg.Go(func() {
 				for n := range keys * 20 {
@@ -131,23 +131,23 @@ func TestTheSameAsInAProcess(t *testing.T) {
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		lengths := r.Perm(90)
-		var all []limit.Limit
+		var all []ratelimit.Limit
 		change := func() {
 			all = slices.Clone(all)
 			for w := range all {
 				all[w].Max -= r.IntN(min(all[w].Max, 1+r.IntN(20)))
 			}
-			if len(all) == 0 || len(all) < limit.MaxWindows && r.IntN(2) == 0 {
-				all = append(all, limit.Limit{Max: 1 + r.IntN(60), Window: time.Duration(100+lengths[len(all)]) * day})
+			if len(all) == 0 || len(all) < ratelimit.MaxWindows && r.IntN(2) == 0 {
+				all = append(all, ratelimit.Limit{Max: 1 + r.IntN(60), Window: time.Duration(100+lengths[len(all)]) * day})
 			}
 			r.Shuffle(len(all), func(a, b int) { all[a], all[b] = all[b], all[a] })
 		}
 		change()
 		ours, err := i.shared.New(fmt.Sprintf("b%d", seed), 1000, all...)
 		require.NoError(t, err)
-		theirs, err := limit.New(fmt.Sprintf("b%d", seed), 1000, all...)
+		theirs, err := ratelimit.New(fmt.Sprintf("b%d", seed), 1000, all...)
 		require.NoError(t, err)
-		same := func(ask func(*limit.Limiter, context.Context, string) (limit.Decision, error), key string) {
+		same := func(ask func(*ratelimit.Limiter, context.Context, string) (ratelimit.Decision, error), key string) {
 			got, err := ask(ours, t.Context(), key)
 			require.NoError(t, err)
 			want, err := ask(theirs, t.Context(), key)
@@ -163,13 +163,13 @@ func TestTheSameAsInAProcess(t *testing.T) {
 				require.NoError(t, ours.SetLimits(all...))
 				require.NoError(t, theirs.SetLimits(all...))
 				for _, key := range []string{"0", "1"} { // in Redis a key has the new limits from its next call on
-					same((*limit.Limiter).Take, key)
+					same((*ratelimit.Limiter).Take, key)
 				}
 			}
 			if r.IntN(4) == 0 {
-				same((*limit.Limiter).Look, strconv.Itoa(r.IntN(2)))
+				same((*ratelimit.Limiter).Look, strconv.Itoa(r.IntN(2)))
 			} else {
-				same((*limit.Limiter).Take, strconv.Itoa(r.IntN(2)))
+				same((*ratelimit.Limiter).Take, strconv.Itoa(r.IntN(2)))
 			}
 		}
 	}
@@ -178,7 +178,7 @@ func TestTheSameAsInAProcess(t *testing.T) {
 
 func TestTheWaitIsTrueOnEveryInstance(t *testing.T) {
 	c := containers.SharedRedisCluster(t)
-	two := limit.Limit{Max: 2, Window: 6 * time.Second}
+	two := ratelimit.Limit{Max: 2, Window: 6 * time.Second}
 	a, b := open(t, c).limiter(t, two), open(t, c).limiter(t, two)
 	require.Equal(t, 1, allowed(t, a, "k", 1))
 	require.Equal(t, 1, allowed(t, b, "k", 1))
@@ -208,7 +208,7 @@ func TestOneRedisWithoutACluster(t *testing.T) {
 	store, err := limits.Start(client, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, store.Close(context.Background())) })
-	r := limit.Request{Bucket: "like", Key: "k", Limits: []limit.Limit{{Max: 2, Window: hour}}}
+	r := ratelimit.Request{Bucket: "like", Key: "k", Limits: []ratelimit.Limit{{Max: 2, Window: hour}}}
 	for _, want := range []bool{true, true, false} {
 		u, err := store.Take(t.Context(), r)
 		require.NoError(t, err)
@@ -219,7 +219,7 @@ func TestOneRedisWithoutACluster(t *testing.T) {
 func TestKeysEnd(t *testing.T) {
 	c := containers.SharedRedisCluster(t)
 	i := open(t, c)
-	l := i.limiter(t, limit.Limit{Max: 1, Window: 3 * time.Second}, limit.Limit{Max: 10, Window: 30 * time.Second})
+	l := i.limiter(t, ratelimit.Limit{Max: 1, Window: 3 * time.Second}, ratelimit.Limit{Max: 10, Window: 30 * time.Second})
 	name := i.store.Name("like", "k")
 	allowed(t, l, "k", 1)
 	ttl := i.client.PTTL(t.Context(), name).Val()
@@ -235,7 +235,7 @@ func TestKeysEnd(t *testing.T) {
 
 func TestALoweredLimitHoldsAtOnceAndGivesNothingBack(t *testing.T) {
 	c := containers.SharedRedisCluster(t)
-	old, lower := limit.Limit{Max: 100, Window: hour}, limit.Limit{Max: 10, Window: hour}
+	old, lower := ratelimit.Limit{Max: 100, Window: hour}, ratelimit.Limit{Max: 10, Window: hour}
 	a, b := open(t, c), open(t, c)
 	before, rolling := a.limiter(t, old), b.limiter(t, old)
 	require.Equal(t, 50, allowed(t, before, "fifty", 50))
@@ -258,7 +258,7 @@ func TestALoweredLimitHoldsAtOnceAndGivesNothingBack(t *testing.T) {
 
 func TestAClockThatWasSetBackLocksNobodyOut(t *testing.T) {
 	i := open(t, containers.SharedRedisCluster(t))
-	l := i.limiter(t, limit.Limit{Max: 2, Window: 2 * time.Second})
+	l := i.limiter(t, ratelimit.Limit{Max: 2, Window: 2 * time.Second})
 	ahead := time.Now().Add(hour).UnixMicro()
 	require.NoError(t, i.client.Set(t.Context(), i.store.Name("like", "k"), fmt.Sprintf("%d 2:2:4000000", ahead), hour).Err())
 	d := take(t, l, "k")
@@ -270,7 +270,7 @@ func TestAClockThatWasSetBackLocksNobodyOut(t *testing.T) {
 func TestNamesTellNobody(t *testing.T) {
 	c := containers.SharedRedisCluster(t)
 	a := open(t, c)
-	other := open(t, c, func(cfg *limits.Config, _ *limit.SharedConfig) { cfg.Secret = []byte("another secret of 16 bytes") })
+	other := open(t, c, func(cfg *limits.Config, _ *ratelimit.SharedConfig) { cfg.Secret = []byte("another secret of 16 bytes") })
 	name := a.store.Name("like", "user 42")
 	require.Regexp(t, `^l:\{[A-Za-z0-9_-]{22}\}:like$`, name)
 	require.NotContains(t, name, "42")

@@ -7,19 +7,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/limit"
+	"likectl/pkg/access/ratelimit"
 	containers "likectl/testcontainers"
 )
 
 func TestSeveralCallsAtOnceGetExactlyWhatFits(t *testing.T) {
 	cluster := containers.SharedRedisCluster(t)
-	for name, limits := range map[string][]limit.Limit{
+	for name, limits := range map[string][]ratelimit.Limit{
 		"one window":  {{Max: 100, Window: day}},
 		"two windows": {{Max: 100, Window: day}, {Max: 500, Window: 7 * day}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, b := open(t, cluster), open(t, cluster)
-			limiters := []*limit.Limiter{a.limiter(t, limits...), b.limiter(t, limits...)}
+			limiters := []*ratelimit.Limiter{a.limiter(t, limits...), b.limiter(t, limits...)}
 			require.True(t, take(t, limiters[0], "another key").Allowed) // an idle key may now be claimed without the script
 			var granted, whole atomic.Int64
 			var all sync.WaitGroup

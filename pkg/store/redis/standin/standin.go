@@ -11,7 +11,7 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/alicebob/miniredis/v2/server"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/base/retry"
 )
 
 // Server is an in-process substitute for Redis. It listens on a local port.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"likectl/pkg/usage"
+	"likectl/pkg/base/usageerr"
 )
 
 var (
@@ -43,14 +43,14 @@ func Parse[Config any](text string, parse func(string) (*Config, error)) (*Confi
 }
 
 func invalid(reason string) error {
-	return usage.Errorf("cannot parse the connection string%s; want postgres://user:password@host:port/database, without quotes or "+
+	return usageerr.Errorf("cannot parse the connection string%s; want postgres://user:password@host:port/database, without quotes or "+
 		"spaces around it, and with special characters percent-encoded or the password in PGPASSWORD", reason)
 }
 
 // reason returns the part of the driver's error that is safe to show.
 func reason(err error) string {
 	if file, ok := errors.AsType[*fs.PathError](err); ok {
-		return " (" + usage.Redact(file.Error()) + ")"
+		return " (" + usageerr.Redact(file.Error()) + ")"
 	}
 	parsing, ok := errors.AsType[*pgconn.ParseConfigError](err)
 	if !ok {
@@ -87,4 +87,4 @@ func isNoHost(host string) bool {
 	return hasUser || hasPassword(host)
 }
 
-func hasPassword(value string) bool { return usage.Redact(value) != value }
+func hasPassword(value string) bool { return usageerr.Redact(value) != value }
