@@ -18,7 +18,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 LIKECTL := bin/likectl
 SHARE = $(DESTDIR)$(PREFIX)/share
 # The packages everything else stands on: `quick` runs them under the race detector.
-CORE := $(foreach p,$(wildcard pkg/likes pkg/base/clock pkg/fold pkg/cursor pkg/base/batch testcontainers/support/memory),./$(p)/...)
+CORE := $(foreach p,$(wildcard pkg/likes pkg/base/clock pkg/store/fold pkg/store/listing pkg/base/batch testcontainers/support/memory),./$(p)/...)
 
 .PHONY: help
 help: ## list the targets

@@ -10,7 +10,7 @@ import (
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Verify implements [Move]. It scans the edges of each tier and looks them up in the other tier. Under traffic, many

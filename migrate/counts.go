@@ -10,8 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
-	"likectl/pkg/store/readahead"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // auditPage is the maximum number of counts compared at a time. The last page of a key range reads past the end of that
@@ -90,11 +89,11 @@ func compareCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification
 func MayReadAhead(maxRate int) bool { return maxRate >= DefaultMaxRate }
 
 // readAhead begins a sequential scan, or returns nil if the store or the rate allows none.
-func readAhead(ctx context.Context, a store.Auditor, maxRate int) readahead.EdgeScan {
+func readAhead(ctx context.Context, a store.Auditor, maxRate int) store.EdgeScan {
 	if !MayReadAhead(maxRate) {
 		return nil
 	}
-	return readahead.BeginScan(ctx, a, 0)
+	return store.BeginScan(ctx, a, 0)
 }
 
 func keyOf(r *tables.Row) store.Key { return tables.CountOf(*cmp.Or(r, &tables.Row{})).Key }

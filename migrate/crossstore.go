@@ -12,9 +12,9 @@ import (
 	derived "likectl/migrate/internal/copies"
 	"likectl/pkg/base/killpoint"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/identity"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const (
@@ -92,7 +92,7 @@ func (m *CrossStore) Prepare(ctx context.Context, j *Job) error {
 		if err := target.SetNote(ctx, tables.Closed, standbyNote); err != nil {
 			return err
 		}
-		if err := identity.CopyIdentity(ctx, source, target); err != nil {
+		if err := datadir.CopyIdentity(ctx, source, target); err != nil {
 			return err
 		}
 		return target.Adopt(ctx, key)

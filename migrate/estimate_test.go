@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/bubbletest"
 )
@@ -29,7 +29,7 @@ func (e *simEnd) aggregateSlowly(ctx context.Context, w *world, p int, each time
 			if retry.Sleep(ctx, each) != nil {
 				return
 			}
-			op, _ := event.Parse(r.Value)
+			op, _ := logrecord.Parse(r.Value)
 			w.mu.Lock()
 			at := &e.edges[op.Edge.Item.ID-1]
 			*at, _ = at.Replay(op.Op == likes.Set, op.Fixed, op.LikedAt)

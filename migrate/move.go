@@ -13,7 +13,7 @@ import (
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/base/pace"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/store/backlog"
+	"likectl/pkg/store"
 )
 
 // Move implements a migration between one pair of tiers. Any call may be interrupted and then repeated, possibly on
@@ -185,7 +185,7 @@ func (j *Job) pace(ctx context.Context, done, charged int) error {
 
 // Await calls check until check returns an empty reason or an error. Meanwhile, the migration's status shows the reason.
 func (j *Job) Await(ctx context.Context, check func() (why string, err error)) error {
-	return backlog.AwaitBacklog(ctx, backlog.Forever, func() (int64, error) {
+	return store.AwaitBacklog(ctx, store.Forever, func() (int64, error) {
 		why, err := check()
 		if why == "" || err != nil {
 			return 0, err

@@ -8,14 +8,14 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/store/registry"
+	"likectl/pkg/store"
 )
 
 // Registry stores the migration record and the list of instances.
-type Registry = registry.MigrationRegistry
+type Registry = store.MigrationRegistry
 
 // Peer is an instance's entry in a [Registry].
-type Peer = registry.MigrationPeer
+type Peer = store.MigrationPeer
 
 // Member is an instance's reported state.
 type Member struct {
@@ -51,7 +51,7 @@ type Member struct {
 	Silent time.Duration `json:"silent_ns"`
 }
 
-const silentAfter, forgetAfter = registry.SilentAfter, registry.ForgetAfter
+const silentAfter, forgetAfter = store.SilentAfter, store.ForgetAfter
 
 // Alive reports whether the instance has sent a heartbeat lately.
 func (m Member) Alive() bool { return m.Silent < silentAfter }

@@ -14,11 +14,11 @@ import (
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Logged is an open tier that has a log. It provides the methods that a [Relayed] move needs.
@@ -192,7 +192,7 @@ func (m *Relayed) backlog(ctx context.Context, j *Job) (string, error) {
 
 func (m *Relayed) send(ctx context.Context, to End, ms []likes.Mutation) error {
 	log, layout := m.Ends[to].Topic()
-	return event.AppendTo(ctx, log, layout, ms, mirrored())
+	return logrecord.AppendTo(ctx, log, layout, ms, mirrored())
 }
 
 var errTeamChanged = errors.New("an instance has come or gone")
@@ -259,12 +259,12 @@ func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, ou
 
 		b := batch{partition: partition, next: rs[len(rs)-1].Offset + 1}
 		for _, r := range rs {
-			item, err := event.ParseKey(r.Key)
+			item, err := logrecord.ParseKey(r.Key)
 			if _, copied := r.Headers[store.Mirrored]; copied || err != nil {
 				continue
 			}
 			// Skip unreadable records. The tier's own aggregators dead-letter them.
-			if op, err := event.ParseIn(layout, item, r.Value, partition); err == nil && op.Op != likes.Add {
+			if op, err := logrecord.ParseIn(layout, item, r.Value, partition); err == nil && op.Op != likes.Add {
 				b.ms = append(b.ms, op)
 			}
 		}

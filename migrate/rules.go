@@ -1,6 +1,6 @@
 package migrate
 
-import "likectl/pkg/store/profile"
+import "likectl/pkg/store/sqlstore/profile"
 
 // Rules describe what a target file means for a service's rules. A target's restrictions stay in the migration's record
 // for as long as a rollback is possible, so a rollback has nothing to undo in the store's profile.

@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/testcontainers/support/longtest"
@@ -45,7 +45,7 @@ func (e *simEnd) aggregate(ctx context.Context, w *world, p int) {
 		rs, _, err = reader.Next(ctx)
 		w.mu.Lock()
 		for _, r := range rs {
-			op, _ := event.Parse(r.Value)
+			op, _ := logrecord.Parse(r.Value)
 			at := &e.edges[op.Edge.Item.ID-1]
 			*at, _ = at.Replay(op.Op == likes.Set, op.Fixed, op.LikedAt)
 			e.applied[p] = r.Offset + 1
@@ -213,7 +213,7 @@ func simulateSharing(t *testing.T, seed uint64, faults bool) {
 	w.mu.Unlock()
 	all.Go(func() { // both ends take writes during the verification
 		for i := 0; i < 1000 && retry.Sleep(ctx, 10*time.Millisecond) == nil; i++ {
-			_ = event.AppendTo(ctx, ends[i%2].log, simLayout(), []likes.Mutation{{Op: likes.Clear, Edge: simEdge(4 * i), Fixed: 2}}, nil) // it is in memory
+			_ = logrecord.AppendTo(ctx, ends[i%2].log, simLayout(), []likes.Mutation{{Op: likes.Clear, Edge: simEdge(4 * i), Fixed: 2}}, nil) // it is in memory
 		}
 	})
 	v := do(ActionVerify, "scanned", "appended", "counts").Record.Verified

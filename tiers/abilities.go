@@ -6,8 +6,8 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/internal/usersets"
 )
@@ -17,7 +17,7 @@ var (
 	_ usersets.BulkReader    = sqlstore.Database(nil)
 	_ usersets.HistoryReader = (*postgres.Store)(nil)
 	_ coalesce.SpareSource   = (*postgres.Store)(nil)
-	_ visibility.Lister      = (*clusters.Store)(nil)
+	_ visibility.Lister      = (*multidb.Store)(nil)
 )
 
 // The wrappers keep the abilities of the values that they wrap.

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Journals returns a new reader of each database's journal.

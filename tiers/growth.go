@@ -8,8 +8,8 @@ import (
 
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/slots"
 	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/internal/logtier"
 )

@@ -7,7 +7,7 @@ import (
 
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sharding/multidb"
 )
 
 // skipPingFor is how long the health check skips its ping after a successful commit. Under overload, a ping queues behind
@@ -75,7 +75,7 @@ func (t *Tier) databasePolicy() breaker.Policy {
 // reportingStore wraps a database and reports each transaction's outcome. It never sees writes that go only to the spool, because
 // a spooled write says nothing about the database's health.
 type reportingStore struct {
-	clusters.DB
+	multidb.DB
 	done func(error)
 }
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"

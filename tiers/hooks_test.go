@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/tiers/internal/logtier"
 )
 

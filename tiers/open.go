@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
@@ -92,7 +92,7 @@ type Tier struct {
 	// log itself once no aggregator is left.
 	Waiting func(context.Context) error
 	// Store combines all of the tier's stores. From tier 4 on, replays that are committed to it go through the log.
-	Store clusters.DB
+	Store multidb.DB
 	// Changes collects the counters that this process's aggregator has changed, and the users who liked hot items. Only
 	// tier 5 uses it.
 	Changes tier5.Changes

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/tier5"
 )
@@ -65,7 +65,7 @@ func (t *Tier) contract() likes.Contract {
 }
 
 // databases returns all databases as one store, to be combined with the edge store.
-func (t *Tier) databases() clusters.DB {
+func (t *Tier) databases() multidb.DB {
 	if t.cfg.Needs().Regions {
 		return t.stores.Regions.Databases()
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // countedBefore returns the time from which a restored backup certainly has the ids of its events. Earlier events are in its

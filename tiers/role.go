@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/redis"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/usersets"
 	"likectl/tiers/tier2"
@@ -120,7 +120,7 @@ func (r *role) dirty(ctx context.Context, db store.DirtyLog, age time.Duration, 
 
 // roleStore wraps tier 2's database to respect the migration role.
 type roleStore struct {
-	clusters.DB
+	multidb.DB
 	role *role
 }
 

@@ -6,13 +6,13 @@ import (
 
 	"likectl/pkg/fromlog"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
@@ -100,8 +100,8 @@ func (s *Stores) shared(database int) sqlstore.Shared {
 }
 
 // several returns the store that routes among the databases, or nil if s.All is a single database.
-func (s *Stores) several() *clusters.Store {
-	all, _ := s.All.(*clusters.Store)
+func (s *Stores) several() *multidb.Store {
+	all, _ := s.All.(*multidb.Store)
 	return all
 }
 

@@ -19,8 +19,8 @@ import (
 	"likectl/benchmarks/harness/process"
 	"likectl/benchmarks/workload"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
+	"likectl/pkg/store/datadir"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/porttest"
 )

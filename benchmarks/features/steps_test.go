@@ -20,15 +20,14 @@ import (
 	"likectl/migrate/copier"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
-	"likectl/pkg/fold"
-	"likectl/pkg/global"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/fold"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/postgres/globalcounts"
 	"likectl/pkg/store/redis"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/pkg/top"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/configtest"
@@ -45,10 +44,10 @@ func BenchmarkSteps(b *testing.B) {
 		each := func(d time.Duration) float64 { return float64(d.Microseconds()) / float64(calls*units) }
 		b.Logf("%s: client %.3f µs, server %.3f µs", name, each(bench.CPU(os.Getpid())-own), each(server.CPU(b)-theirs))
 	}
-	keys, counts, names := make([]store.Key, 1000), make([]global.RegionCount, 1000), make([]ids.Entry, 1000)
+	keys, counts, names := make([]store.Key, 1000), make([]store.RegionCount, 1000), make([]ids.Entry, 1000)
 	for i := range keys {
 		keys[i] = store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(i + 1)}}
-		counts[i] = global.RegionCount{Key: keys[i], Region: "us-west", N: 1, Version: 1, At: time.Now()}
+		counts[i] = store.RegionCount{Key: keys[i], Region: "us-west", N: 1, Version: 1, At: time.Now()}
 	}
 
 	c := configtest.Redis(node.Addr())

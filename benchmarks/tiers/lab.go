@@ -9,7 +9,7 @@ import (
 	"likectl/benchmarks/harness/process"
 	"likectl/benchmarks/harness/runner"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // The processes whose CPU time is reported separately.

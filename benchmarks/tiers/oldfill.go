@@ -10,7 +10,7 @@ import (
 	"likectl/benchmarks/harness/oldstore"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // fillHistories stores the old likes. The site must have its items already, since they bring the text ids of all users.

@@ -15,7 +15,7 @@ import (
 	"likectl/benchmarks/harness/baseline"
 	"likectl/benchmarks/harness/process"
 	"likectl/benchmarks/harness/runner"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/porttest"
 )

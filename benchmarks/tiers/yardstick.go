@@ -14,7 +14,7 @@ import (
 	"likectl/benchmarks/harness/baseline"
 	"likectl/benchmarks/harness/process"
 	"likectl/benchmarks/harness/runner"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // ownSQL is the name of the service in ./yardstick.

@@ -16,8 +16,8 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 )
 
 // A server applies the configured abuse rules, trusts its proxies even with limits off, counts rejections, and reloads

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // announceToCommands leaves the addresses in the data folder. If another server has announced itself there, this one

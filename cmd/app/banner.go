@@ -13,8 +13,8 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 )
 
 // bannerTTL is the lifetime of the example token that [Server.Banner] prints.

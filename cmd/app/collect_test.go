@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 func TestCollectKeepsEveryIDThatIsInUse(t *testing.T) {

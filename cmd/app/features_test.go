@@ -21,7 +21,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/longtest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

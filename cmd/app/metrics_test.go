@@ -19,9 +19,9 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
+	"likectl/pkg/store/datadir"
 	"likectl/testcontainers/support/porttest"
 )
 

@@ -24,7 +24,7 @@ import (
 	"likectl/pkg/moderation"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/longtest"

@@ -15,13 +15,13 @@ import (
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

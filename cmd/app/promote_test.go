@@ -9,10 +9,10 @@ import (
 
 	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 
@@ -96,7 +96,7 @@ func checkVerification(t *testing.T, all []*tier5.Stores) {
 	require.NoError(t, home.Tables().Write(ctx,
 		tables.Batch{Table: tables.Blocks, Put: []tables.Row{{N: [9]int64{1, 2}}}},
 		tables.Batch{Table: tables.Erasures, Put: []tables.Row{{N: [9]int64{0, 1, 1}, Bytes: string(hash[:])}}}))
-	require.NoError(t, event.AppendTo(ctx, home.Log, home.Layout, []likes.Mutation{
+	require.NoError(t, logrecord.AppendTo(ctx, home.Log, home.Layout, []likes.Mutation{
 		{Op: likes.Add, Edge: view, Event: likes.NewEventID(time.Now())},
 		{Op: likes.Add, Edge: view, Event: likes.EventID{1}},
 		{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: item, User: 1}, Fixed: likes.ClockAt(time.Now(), 1)},

@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
 	"likectl/pkg/spool"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/pkg/version"
 )
 
@@ -251,7 +251,7 @@ func (s ruledService) Apply(ctx context.Context, ms []likes.Mutation) []likes.Re
 
 // WriteCatalog writes a batch imported through the admin listener. It invalidates the visibility cache, so the
 // batch takes effect in this process at once.
-func (s *stack) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+func (s *stack) WriteCatalog(ctx context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	defer b.Invalidate(s.Visibility)
 	return s.Tier.WriteCatalog(ctx, b)
 }

@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/identity"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/telemetry"
 )
 
@@ -26,7 +26,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 		cfg = cfg.In(cfg.Regions[0])
 	}
 	if !adopt && cfg.Postgres.DSN == "" {
-		if err := identity.CheckSecret(cfg.Data); err != nil {
+		if err := datadir.CheckSecret(cfg.Data); err != nil {
 			return nil, err
 		}
 	}

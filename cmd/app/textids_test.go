@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
+	"likectl/pkg/store/listing"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"

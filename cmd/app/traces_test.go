@@ -18,7 +18,7 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // A request of a served API reaches the collector as part of its caller's trace,

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
 	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"

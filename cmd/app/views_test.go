@@ -15,13 +15,12 @@ import (
 
 	"likectl/migrate/installation/profile"
 	"likectl/pkg/access/visibility"
-	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/longtest"
 )
@@ -112,7 +111,7 @@ func TestViewsShowWhatTheAPIShows(t *testing.T) {
 				w.until(fmt.Sprintf("%q:%s", row[2], row[3]), "GET", "/v1/count?item_type=post&counter_types=likes,views,vote&item_id="+row[1], "")
 			}
 
-			_, err = tier.WriteCatalog(ctx, bulk.CatalogBatch{Table: bulk.ItemsTable, Rows: []bulk.CatalogRow{
+			_, err = tier.WriteCatalog(ctx, store.CatalogBatch{Table: store.ItemsTable, Rows: []store.CatalogRow{
 				{Item: w.item("1"), User: w.userID("7"), Topic: new("go"), Locked: new(true)},
 				{Item: w.item("2"), Level: visibility.Followers, State: visibility.Hidden},
 				{Item: w.item("3"), User: w.userID("8"), Level: visibility.Private, State: visibility.Deleted},

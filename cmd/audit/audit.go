@@ -17,7 +17,6 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/global"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -103,7 +102,7 @@ type report struct {
 	Versions []version `json:"versions"`
 }
 
-func appendVersions(to []version, counts []global.RegionCount) []version {
+func appendVersions(to []version, counts []store.RegionCount) []version {
 	for _, c := range counts {
 		to = append(to, version{c.Region, c.N, c.Version, c.At.UTC()})
 	}

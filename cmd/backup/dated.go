@@ -15,7 +15,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/backup"
 	"likectl/pkg/config"
-	"likectl/pkg/identity"
+	"likectl/pkg/store/datadir"
 )
 
 // runDated adds a backup to a folder. It deletes old ones only afterwards, so that failures never empty the folder.
@@ -71,7 +71,7 @@ func warnOfSpared(w io.Writer, found backup.Expiry) {
 
 // predictExpired opens no store, and goes by the one that the data folder has served.
 func predictExpired(o backupOptions) (backup.Expiry, error) {
-	last, _ := identity.LastServed(o.Config.Data) // without a record, the newest backup decides
+	last, _ := datadir.LastServed(o.Config.Data) // without a record, the newest backup decides
 	return backup.FindExpired(o.dir, last.ID, time.Now(), o.keep)
 }
 

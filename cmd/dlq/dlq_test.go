@@ -16,10 +16,10 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/deadletter"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/logrecord"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/configtest"
@@ -32,7 +32,7 @@ var at = time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
 func record(user int64) store.Record {
 	item := likes.Item{Type: 1, ID: 7}
 	m := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: item, User: likes.UserID(user)}, Fixed: likes.ClockAt(at, 1)}
-	return store.Record{Offset: user, Time: at, Key: event.AppendKey(nil, item), Value: event.Append(nil, event.Of(m, likes.EventID{}, "post", 0))}
+	return store.Record{Offset: user, Time: at, Key: logrecord.AppendKey(nil, item), Value: logrecord.Append(nil, logrecord.Of(m, likes.EventID{}, "post", 0))}
 }
 
 // letters are three dead letters: one replayable, one from a later version, and one with unprintable bytes.
@@ -42,7 +42,7 @@ func letters() []deadletter.Letter {
 	broken.Key, broken.Value = []byte("\xff"), []byte("\x1b[31m\xff")
 	all := []deadletter.Letter{
 		deadletter.Of("like-events", 3, record(1), errors.New("the database refused it")),
-		deadletter.Of("like-events", 3, later, event.ErrVersion),
+		deadletter.Of("like-events", 3, later, logrecord.ErrVersion),
 		deadletter.Of("like-events", 4, broken, errors.New("no event: \x1b[31m\n\tred")),
 	}
 	for i := range all {

@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/export"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // exportOptions are the parsed flags and arguments.
@@ -25,7 +25,7 @@ type exportOptions struct {
 	Path   string
 	Format export.Format
 	// Kind is set for an export of items, blocks or follows.
-	Kind bulk.CatalogTable
+	Kind store.CatalogTable
 	// Counter and User, if set, limit the export to the edges of that counter or user.
 	Counter string
 	User    string

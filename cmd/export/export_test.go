@@ -20,7 +20,7 @@ import (
 	"likectl/cmd/imports"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 )

@@ -13,7 +13,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // importOptions are the parsed flags and arguments.
@@ -149,7 +149,7 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
 		if o.Create && cmd.Flags().Changed("admin") {
 			return cli.Usagef("--admin and --create exclude each other: the server has its store")
 		}
-		if o.Widen && o.Reading.Table != bulk.ItemsTable {
+		if o.Widen && o.Reading.Table != store.ItemsTable {
 			return cli.Usagef("--widen is for --kind items")
 		}
 		if o.Comparing, err = comparing(o); err != nil {

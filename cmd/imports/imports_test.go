@@ -21,8 +21,8 @@ import (
 	"likectl/pkg/access/auth"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/testcontainers/support/memory"
 )
 

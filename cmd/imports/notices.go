@@ -7,15 +7,15 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/ingest"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
-func ignoredAdvice(table bulk.CatalogTable) string {
+func ignoredAdvice(table store.CatalogTable) string {
 	switch table {
 	case "":
 		return "if one of them holds the time or tells likes from unlikes, add --columns liked_at=COLUMN or action=COLUMN, " +
 			"where true and 1 mean like unless --map says otherwise"
-	case bulk.ItemsTable:
+	case store.ItemsTable:
 		return "a new item is public, live and without an owner unless --columns names its visibility, state and owner_id"
 	default:
 		return "if one of them marks removed rows, add --columns action=COLUMN and translate its values with --map"
@@ -63,7 +63,7 @@ func notices(o importOptions, sum ingest.Summary, reader *ingest.Reader) string 
 		fmt.Fprintf(&b, "note: the input would make %s more visible or change the owner, and that was left out; if the input is newer than the store, import it again with --widen\n",
 			cli.Count(sum.NotWidened, "stored item"))
 	}
-	if sum.Erased > 0 && o.Reading.Table == bulk.ItemsTable {
+	if sum.Erased > 0 && o.Reading.Table == store.ItemsTable {
 		fmt.Fprintf(&b, "note: the owner of %s is erased or merged; a stored item stays with the user who got it in a merge, "+
 			"and any other is stored without an owner, so that no owner's blocks apply to it\n", cli.Count(sum.Erased, "item"))
 	} else if sum.Erased > 0 {
@@ -127,7 +127,7 @@ func catalogNotices(o importOptions, sum ingest.Summary, found ingest.Findings) 
 }
 
 // leftOut says what a row that is not imported exposes.
-var leftOut = map[bulk.CatalogTable]string{
-	bulk.ItemsTable:  "an item without a row is public unless items.registered is set",
-	bulk.BlocksTable: "a block that is not imported hides nothing",
+var leftOut = map[store.CatalogTable]string{
+	store.ItemsTable:  "an item without a row is public unless items.registered is set",
+	store.BlocksTable: "a block that is not imported hides nothing",
 }

@@ -14,7 +14,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/ingest"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // report is the command's output. Lines counts the applied rows, or in a dry run the valid ones.
@@ -47,11 +47,11 @@ type report struct {
 	Future            int64     `json:"future"`
 	Latest            time.Time `json:"latest_liked_at,omitzero"`
 
-	Kind       bulk.CatalogTable `json:"kind,omitzero"`
-	Filtered   int64             `json:"filtered,omitzero"`
-	Erased     int64             `json:"of_erased_users,omitzero"`
-	Merged     int64             `json:"of_merged_items,omitzero"`
-	NotWidened int64             `json:"not_widened,omitzero"`
+	Kind       store.CatalogTable `json:"kind,omitzero"`
+	Filtered   int64              `json:"filtered,omitzero"`
+	Erased     int64              `json:"of_erased_users,omitzero"`
+	Merged     int64              `json:"of_merged_items,omitzero"`
+	NotWidened int64              `json:"not_widened,omitzero"`
 
 	preview ingest.Preview
 }

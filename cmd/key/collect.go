@@ -13,7 +13,7 @@ import (
 	"likectl/migrate/installation/collect"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 func newCollectCmd(cfg *config.Config) *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 	containers "likectl/testcontainers"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/base/cache/journal"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 )
 
 // eachDatabase opens the database of each embedded region.

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/moderation"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 func init() { addSteps((*walk).retract, (*walk).retractItem, (*walk).notifyOnce) }

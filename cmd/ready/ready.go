@@ -18,7 +18,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // readyOptions are the parsed flags and arguments.

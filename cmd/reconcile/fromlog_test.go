@@ -26,13 +26,13 @@ import (
 	"likectl/pkg/base/pace"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
-	"likectl/pkg/event"
 	"likectl/pkg/fromlog"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/logrecord"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/configtest"
 )
@@ -126,7 +126,7 @@ func (s *loggedService) append(ms ...likes.Mutation) error {
 		}
 		p := &parts[shard.Partition(m.Edge.Item, logPartitions)]
 		p.Records = append(p.Records, store.Record{
-			Time: time.Now(), Key: event.AppendKey(nil, m.Edge.Item), Value: event.Append(nil, event.Of(m, id, "post", 0)),
+			Time: time.Now(), Key: logrecord.AppendKey(nil, m.Edge.Item), Value: logrecord.Append(nil, logrecord.Of(m, id, "post", 0)),
 		})
 	}
 	return retry.Do(s.t.Context(), func() error {

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // LogOptions holds the options of `likectl reconcile --from-log`.

@@ -11,7 +11,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
-	"likectl/pkg/mirror"
+	"likectl/pkg/store/kafka/mirror"
 )
 
 func mirrorConfigCmd(cfg *config.Config) *cobra.Command {

@@ -15,7 +15,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/mirror"
+	"likectl/pkg/store/kafka/mirror"
 	"likectl/tiers/tier5"
 )
 

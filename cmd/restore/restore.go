@@ -23,7 +23,7 @@ import (
 	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	stored "likectl/pkg/store/profile"
+	stored "likectl/pkg/store/sqlstore/profile"
 )
 
 type restoreOptions struct {

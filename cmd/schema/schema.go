@@ -18,9 +18,8 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
-	"likectl/pkg/identity"
 	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 )
@@ -133,7 +132,7 @@ func openFolder(ctx context.Context, cfg config.Config) (*datadir.Dir, error) {
 		return nil, err
 	}
 
-	identity.WarnOfLostSecret(cfg.Data, installation.Quiet())
+	datadir.WarnOfLostSecret(cfg.Data, installation.Quiet())
 	dir, err := datadir.Open(cfg.Data)
 	if err != nil {
 		return nil, err

@@ -21,7 +21,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
-	"likectl/pkg/identity"
+	"likectl/pkg/store/datadir"
 )
 
 // serveOptions holds the options of `likectl serve`.
@@ -96,7 +96,7 @@ func runServe(ctx context.Context, w io.Writer, o serveOptions) error {
 	if err != nil {
 		return err
 	}
-	if warning := o.Config.StoreWarning(); warning != "" && identity.HasDatabase(o.Config.Data) { // a new store is refused
+	if warning := o.Config.StoreWarning(); warning != "" && datadir.HasDatabase(o.Config.Data) { // a new store is refused
 		log.Warn(warning)
 	}
 	if o.Implied {

@@ -15,9 +15,9 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 )
 
 // slotRow is one database in JSON.

@@ -16,8 +16,8 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 )
 
 // slotsOptions holds the parsed command line.

@@ -14,9 +14,9 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/slots"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/storetest"
 )

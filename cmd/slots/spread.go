@@ -14,10 +14,10 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 func newSpreadCmd(open moverOpener) *cobra.Command {

@@ -19,8 +19,8 @@ import (
 	"likectl/pkg/adminapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/spool"
+	"likectl/pkg/store/datadir"
 )
 
 // discard holds the command's options.

@@ -16,7 +16,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // anyPort lets servers run side by side.

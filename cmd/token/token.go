@@ -16,10 +16,9 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
-	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 )
 
 // tokenOptions are the parsed flags and arguments.
@@ -159,7 +158,7 @@ func runToken(w io.Writer, o tokenOptions) error {
 }
 
 func loadSecret(o tokenOptions) ([]byte, error) {
-	if err := identity.CheckSecret(o.Data); err != nil {
+	if err := datadir.CheckSecret(o.Data); err != nil {
 		return nil, err
 	}
 	if o.Create {

@@ -14,7 +14,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // executeToken executes the command and returns what it printed.

@@ -16,7 +16,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 	"likectl/testcontainers/support/porttest"
 )
 

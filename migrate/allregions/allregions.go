@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 	"likectl/tiers/tier5"
 )
 

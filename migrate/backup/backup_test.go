@@ -17,8 +17,8 @@ import (
 
 	"likectl/migrate/backup"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sqlite"
 	containers "likectl/testcontainers"
 )

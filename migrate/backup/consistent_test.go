@@ -11,10 +11,10 @@ import (
 	"likectl/migrate/backup"
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // busyRegisters change the store while their only page is read.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"likectl/pkg/base/clock"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // maxPause is how far the time between two backups may exceed their retention. A longer pause counts as a jump of the clock.

@@ -23,8 +23,8 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/suites/storetest"
 )
 

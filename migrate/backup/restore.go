@@ -13,12 +13,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/identity"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
-	"likectl/pkg/userhash"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // replaysInFlight is how many batches of likes are applied at once, to keep all lanes busy.
@@ -117,7 +116,7 @@ func SameTypes(backup, other map[string]likes.ItemType, where string) error {
 // succeeded. The store stays out of service until the restore is complete. An interrupted Restore can be repeated.
 func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress) error {
 	p.total.Store(s.Rows)
-	var key userhash.UserHashKey
+	var key store.UserHashKey
 	if _, err := hex.Decode(key[:], []byte(s.Header.HashKey)); err != nil {
 		return err
 	}
@@ -165,7 +164,7 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 	return t.Databases[0].SetNote(ctx, tables.Closed, "")
 }
 
-func (t Target) begin(ctx context.Context, s Summary, key userhash.UserHashKey) error {
+func (t Target) begin(ctx context.Context, s Summary, key store.UserHashKey) error {
 	if err := t.Databases[0].SetNote(ctx, tables.Closed, unfinished(s)); err != nil {
 		return err
 	}
@@ -184,7 +183,7 @@ func (t Target) begin(ctx context.Context, s Summary, key userhash.UserHashKey) 
 			return err
 		}
 	}
-	if err := t.Databases[0].SetNote(ctx, identity.IdentityNote, s.Header.Identity); err != nil {
+	if err := t.Databases[0].SetNote(ctx, datadir.IdentityNote, s.Header.Identity); err != nil {
 		return err
 	}
 	return t.ItemTypes.RegisterItemTypes(ctx, s.Header.ItemTypes)

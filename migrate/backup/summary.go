@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/base/progress"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Summary says what a file holds.

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"slices"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/mirror"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/kafka/mirror"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // laterVotes is a section of a version 2 file. It holds the votes that were logged while the edges were being scanned; see
@@ -82,7 +82,7 @@ func (s Source) walkVotes(ctx context.Context, from []int64, f func([]tables.Row
 // so appendEdges also appends tombstones for those votes. The log has its own records for the cancellations, but they may
 // come after the last offset that the backup reads.
 func (v Votes) appendEdges(page []store.SlotEdge, r store.Record) []store.SlotEdge {
-	m, err := event.Parse(r.Value)
+	m, err := logrecord.Parse(r.Value)
 	// A malformed record can be skipped, because the aggregators dead-letter it.
 	if err != nil || m.Fixed <= 1 || len(v.Groups[m.Edge.Counter]) == 0 {
 		return page

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"likectl/pkg/base/progress/forecast"
-	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Source is a deployment to back up.
@@ -106,7 +106,7 @@ func (s Source) header(ctx context.Context) (Header, error) {
 			}
 		}
 	}
-	renewed, err := s.Databases[0].Note(ctx, identity.IdentityNote)
+	renewed, err := s.Databases[0].Note(ctx, datadir.IdentityNote)
 	if err != nil {
 		return h, err
 	}

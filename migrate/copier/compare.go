@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"likectl/migrate/internal/ranges"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Difference is a row that differs between the source and the target.

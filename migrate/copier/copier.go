@@ -19,7 +19,7 @@ import (
 	"slices"
 	"sync"
 
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Copier copies tables from one store to another. Its methods may be called concurrently.

@@ -14,17 +14,17 @@ import (
 	"likectl/migrate/copier"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
 type database interface {
-	clusters.DB
+	multidb.DB
 	Tables() tables.Store
 }
 

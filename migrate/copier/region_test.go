@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/copier"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // flooded is a region whose second database gets two changes for each one that is copied. It is also the target.

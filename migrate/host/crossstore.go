@@ -8,9 +8,9 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
-	"likectl/pkg/datadir"
-	"likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // crossStore returns the move between SQLite and Postgres.

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/pkg/top"
 	"likectl/tiers/tier5"
 )

@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/pkg/telemetry"
 	"likectl/tiers"
 )

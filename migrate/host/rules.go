@@ -7,7 +7,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/store/profile"
+	"likectl/pkg/store/sqlstore/profile"
 )
 
 // withRules gives a side's configuration the rules of this process, and the target's if the side is the destination.

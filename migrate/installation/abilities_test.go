@@ -16,14 +16,12 @@ import (
 	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/pages"
+	"likectl/pkg/store/listing"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
 )
@@ -59,12 +57,12 @@ func abilitiesOf(t *Tier) []ability {
 		{"the service reads counts from records", has(t.Service, "CountsFrom"), "2345", "2345"},
 		{"the service checks the rate limit beside its reads", has(t.Service, "ChecksAdmission"), "345", "345"},
 
-		{"the catalog takes batches", is[bulk.CatalogWriter](t.GuardedCatalog()), all, all},
+		{"the catalog takes batches", is[store.CatalogWriter](t.GuardedCatalog()), all, all},
 		{"the catalog adds an item with its text id", has(t.GuardedCatalog(), "AddItem"), none, "1234"},
 		{"the catalog lists restricted items", is[visibility.Lister](t.Stores.All), none, all},
 		{"the catalog gives a copier each database's changes", has(t.Region().CatalogTables(), "ChangePages"), all, all},
 
-		{"the store reads pages by item", is[pages.PageReader](t.Store), "123", "123"},
+		{"the store reads pages by item", is[store.PageReader](t.Store), "123", "123"},
 		{"the store keeps pages in memory", has(t.Store, "PagesInMemory"), "123", none},
 		{"the store reads several counters at once", is[store.MixedReader](t.Store), "123", "123"},
 		{"the store overlaps slow reads", coalesce.SparesOf(t.Store) != coalesce.Spares{}, none, "123"},

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/adminapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 )
 
 // adminTTL is the lifetime of a per-call token. It only needs to cover clock skew.

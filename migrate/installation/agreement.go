@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	stored "likectl/pkg/store/profile"
+	stored "likectl/pkg/store/sqlstore/profile"
 )
 
 // The store has the rules of the API server that started last, which may be a canary. So each API server reports a digest

@@ -9,9 +9,9 @@ import (
 
 	"likectl/migrate/backup"
 	"likectl/migrate/sides"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/profile"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/profile"
 )
 
 // Backup returns the stream of a backup, which the caller must check and close.

@@ -9,25 +9,24 @@ import (
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
 
-// WriteCatalog implements [bulk.CatalogWriter]. At tier 5 it writes to the
+// WriteCatalog implements [store.CatalogWriter]. At tier 5 it writes to the
 // home region.
-func (t *Tier) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (result bulk.CatalogResult, err error) {
-	err = t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, w bulk.CatalogWriter) (err error) {
+func (t *Tier) WriteCatalog(ctx context.Context, b store.CatalogBatch) (result store.CatalogResult, err error) {
+	err = t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, w store.CatalogWriter) (err error) {
 		result, err = merges.WriteCatalog(ctx, w, b)
 		return err
 	})
 	return result, err
 }
 
-func (t *Tier) changeCatalog(ctx context.Context, change func(context.Context, itemmerge.Stores, bulk.CatalogWriter) error) error {
+func (t *Tier) changeCatalog(ctx context.Context, change func(context.Context, itemmerge.Stores, store.CatalogWriter) error) error {
 	write := func(ctx context.Context, s *tier5.Stores) error {
 		records := &itemmerge.Records{Recorder: s.Databases[0], Databases: tables.Map(s.Databases, sqlstore.Database.Tables)}
 		return change(ctx, itemmerge.Stores{Catalog: s.All, Records: records}, s.All)
@@ -79,12 +78,12 @@ func (c addingCatalog) AddItem(ctx context.Context, text string, change store.It
 
 type catalog struct {
 	store.Catalog
-	bulk.CatalogWriter // the API's batch routes write through this
-	t                  *Tier
+	store.CatalogWriter // the API's batch routes write through this
+	t                   *Tier
 }
 
 func (c catalog) PutItem(ctx context.Context, change store.ItemChange) (now visibility.Item, changed bool, err error) {
-	err = c.t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, _ bulk.CatalogWriter) (err error) {
+	err = c.t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, _ store.CatalogWriter) (err error) {
 		now, changed, err = merges.PutItem(ctx, change)
 		return err
 	})

@@ -9,7 +9,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/bubbletest"
 )
 

@@ -9,14 +9,13 @@ import (
 	"likectl/migrate/installation/profile"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
-	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	stored "likectl/pkg/store/profile"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/sqlstore"
+	stored "likectl/pkg/store/sqlstore/profile"
 	"likectl/tiers"
 )
 
@@ -55,7 +54,7 @@ func ReadFolder(ctx context.Context, cfg config.Config) (f *Folder) {
 	}
 	record, err := migrate.Load(ctx, registry)
 	unread := &Folder{record: record}
-	if err != nil || unread.MovedToPostgres() || refuseLeftover(cfg) != nil || !identity.HasDatabase(cfg.Data) {
+	if err != nil || unread.MovedToPostgres() || refuseLeftover(cfg) != nil || !datadir.HasDatabase(cfg.Data) {
 		return unread
 	}
 	err = sqlite.View(ctx, datadir.DatabaseIn(cfg.Data), func(db *sqlite.Store) (err error) {

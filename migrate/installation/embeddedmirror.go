@@ -9,9 +9,8 @@ import (
 
 	"likectl/migrate/internal/backlogs"
 	"likectl/pkg/base/lifecycle"
-	"likectl/pkg/mirror"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
+	"likectl/pkg/store/kafka/mirror"
 )
 
 // restartMirrors restarts the mirrors between the running regions.
@@ -96,7 +95,7 @@ func (e *embeddedRegions) awaitMirrors(ctx context.Context) error {
 		}
 		ends, err := r.Stores.Log.Bounds(ctx)
 		if err == nil {
-			err = backlog.AwaitBacklog(ctx, backlogs.StallTimeout, func() (int64, error) { return f.Left(ends), nil })
+			err = store.AwaitBacklog(ctx, backlogs.StallTimeout, func() (int64, error) { return f.Left(ends), nil })
 		}
 		if err != nil {
 			return fmt.Errorf("operations that region %s acknowledged are not mirrored yet: %w", r.Config.Region, err)

@@ -18,8 +18,8 @@ import (
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
-	"likectl/pkg/mirror"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/kafka/mirror"
 )
 
 // embeddedRegions runs all regions of an embedded service in one process. The first region owns the data folder and

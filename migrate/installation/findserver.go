@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // FindServer sets at.Admin to the server that runs on the data folder, and reports whether there is one. Settings that

@@ -14,9 +14,8 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
-	"likectl/pkg/identity"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 )
 
 // RecordFolder records in the data folder that it serves this store. A read-only folder is no reason not to serve.
@@ -25,9 +24,9 @@ func (t *Tier) RecordFolder(ctx context.Context) {
 		if err := t.identify(ctx); err != nil { // the database may have responded only just now
 			return err
 		}
-		served := identity.ServedEmbedded(t.Config.Data, t.Identity(), t.Secret)
+		served := datadir.ServedEmbedded(t.Config.Data, t.Identity(), t.Secret)
 		if !t.onSQLite() {
-			served = identity.Served{ID: t.Identity(), Postgres: fmt.Sprint(t.Stores.All)}
+			served = datadir.Served{ID: t.Identity(), Postgres: fmt.Sprint(t.Stores.All)}
 		}
 		if err := served.Record(t.Config.Data); err != nil {
 			t.log.Info("the data folder cannot record its store; name the store in each command", "error", err)
@@ -57,11 +56,11 @@ func recordedFolder(data string) *Folder {
 
 // ServedPostgres reports whether a data folder has traces of a service on Postgres.
 func ServedPostgres(data string) bool {
-	last, _ := identity.LastServed(data) // opening the folder reports a damaged record
+	last, _ := datadir.LastServed(data) // opening the folder reports a damaged record
 	if last.Postgres != "" || exists(HintIn(data)) {
 		return true
 	}
-	if identity.CheckDatabase(data) != nil { // opening the folder reports the loss
+	if datadir.CheckDatabase(data) != nil { // opening the folder reports the loss
 		return false
 	}
 	// Earlier releases left only the secret, and so does an operator who prepares another instance.
@@ -78,7 +77,7 @@ func FolderRefusal(cfg config.Config) error {
 	if cfg.Postgres.DSN != "" {
 		return nil
 	}
-	return cmp.Or(RefuseLeftover(cfg), checkNewStore(cfg, Options{Serve: true}), identity.CheckSecret(cfg.Data))
+	return cmp.Or(RefuseLeftover(cfg), checkNewStore(cfg, Options{Serve: true}), datadir.CheckSecret(cfg.Data))
 }
 
 // refuseLeftover fails if a configuration falls back to SQLite in a folder that has gone on to serve Postgres.
@@ -86,7 +85,7 @@ func refuseLeftover(cfg config.Config) error {
 	if cfg.Embedded || cfg.Postgres.DSN != "" {
 		return nil
 	}
-	last, err := identity.LastServed(cfg.Data)
+	last, err := datadir.LastServed(cfg.Data)
 	if err != nil || last.Postgres == "" {
 		return err
 	}
@@ -102,7 +101,7 @@ func (t *Tier) checkLeftover(own config.Config) error {
 	if err := refuseLeftover(own); err != nil {
 		return err
 	}
-	last, err := identity.LastServed(own.Data)
+	last, err := datadir.LastServed(own.Data)
 	if last.Postgres != "" {
 		t.log.Warn("using the SQLite file of a data folder that last served another store", "other", last.Postgres)
 	}
@@ -111,7 +110,7 @@ func (t *Tier) checkLeftover(own config.Config) error {
 
 // checkSpoolOwner keeps the writes that were accepted for one store out of another.
 func checkSpoolOwner(ctx context.Context, data, id string) error {
-	last, err := identity.LastServed(data)
+	last, err := datadir.LastServed(data)
 	if err != nil || last.ID == "" || last.ID == id {
 		return err
 	}
@@ -120,12 +119,12 @@ func checkSpoolOwner(ctx context.Context, data, id string) error {
 		return err
 	}
 	return usageerr.Errorf("this is store %s, but the spool in %s has writes for store %s; they are kept; serve that store from this folder "+
-		"until the spool is empty, or use another folder with --data; to apply them here instead, delete %s", id, data, last.ID, identity.ServedIn(data))
+		"until the spool is empty, or use another folder with --data; to apply them here instead, delete %s", id, data, last.ID, datadir.ServedIn(data))
 }
 
 // checkSpoolByAddress stands in for checkSpoolOwner while the first database is down, since the spool goes to the log at once.
 func (t *Tier) checkSpoolByAddress(ctx context.Context) error {
-	last, err := identity.LastServed(t.Config.Data)
+	last, err := datadir.LastServed(t.Config.Data)
 	if err != nil || last.ID == "" || t.Identity() != "" {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/store"
-	stored "likectl/pkg/store/profile"
+	stored "likectl/pkg/store/sqlstore/profile"
 )
 
 // This file completes a configuration with what its data folder holds.

@@ -6,16 +6,16 @@ import (
 	"likectl/migrate/internal/backends"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/global"
+	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres/globalcounts"
 	"likectl/pkg/store/redis/sketches"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 
 // OpenGlobal returns the configured global counter store, without connecting to it; nil if there is none.
-func OpenGlobal(ctx context.Context, cfg config.Config) (global.GlobalCounts, error) {
+func OpenGlobal(ctx context.Context, cfg config.Config) (store.GlobalCounts, error) {
 	switch g := cfg.Global; {
 	case g.DSN != "":
 		s, err := globalcounts.Open(ctx, g.DSN.Reveal())

@@ -7,7 +7,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/config"
-	"likectl/pkg/identity"
+	"likectl/pkg/store/datadir"
 )
 
 // identify reads the store's identity, and checks a server's spool against it.
@@ -15,7 +15,7 @@ func (t *Tier) identify(ctx context.Context) error {
 	if t.Identity() != "" {
 		return nil
 	}
-	id, err := identity.Identity(ctx, t.Tables()[0])
+	id, err := datadir.Identity(ctx, t.Tables()[0])
 	if err == nil && t.options.Serve {
 		err = checkSpoolOwner(ctx, t.Config.Data, id)
 	}

@@ -17,10 +17,8 @@ import (
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
 	"likectl/pkg/hot"
-	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
@@ -28,8 +26,8 @@ import (
 	"likectl/pkg/reconcile"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Target names the service that a command works on.
@@ -65,7 +63,7 @@ type Installation struct {
 
 // Access is implemented by both [adminapi.Client] and [Tier]. See [Tier] for the documentation of the methods.
 type Access interface {
-	bulk.CatalogWriter
+	store.CatalogWriter
 	store.Transfer
 	store.Inspector
 	Barrier(context.Context) error
@@ -86,7 +84,7 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 	}
 
 	if o.Erase && at.Config.Postgres.DSN == "" { // check first, because opening the folder creates a secret
-		if err := identity.RequireSameSecret(at.Config.Data); err != nil {
+		if err := datadir.RequireSameSecret(at.Config.Data); err != nil {
 			return nil, err
 		}
 	}

@@ -10,9 +10,9 @@ import (
 
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // RenameType renames an item type in the store. The type keeps its number, and therefore its likes. It first

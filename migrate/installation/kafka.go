@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
-	"likectl/pkg/identity"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/kafka"
 	kafkastandin "likectl/pkg/store/kafka/standin"
 	"likectl/pkg/store/postgres"
@@ -94,7 +94,7 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 	}
 
 	// Both topics must belong to this store.
-	id, err := identity.Identity(ctx, db.Tables())
+	id, err := datadir.Identity(ctx, db.Tables())
 	if err != nil {
 		return err
 	}

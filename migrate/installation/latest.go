@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
 	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/listing"
 )
 
 var _ listing.ByTime = (*cassandra.Store)(nil)

@@ -10,10 +10,9 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/spool"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/sqlite/folderfile"
 )
 
 // local holds the resources that a process can open only once. During a migration, two tiers share these resources, which stay
@@ -77,7 +76,7 @@ func (l *local) openDatabase(ctx context.Context, cfg config.Config) (err error)
 	if cfg.Needs().Cache {
 		open = sqlite.OpenCached
 	}
-	if l.db, err = folderfile.OpenFolder(ctx, l.dir, open); err != nil {
+	if l.db, err = sqlite.OpenFolder(ctx, l.dir, open); err != nil {
 		return err
 	}
 	l.opened.Push("sqlite", func(context.Context) error { return l.db.Close() })

@@ -7,9 +7,9 @@ import (
 
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/identity"
+	"likectl/pkg/store/datadir"
 	kafkastandin "likectl/pkg/store/kafka/standin"
-	"likectl/pkg/store/sqlite/folderfile"
+	"likectl/pkg/store/sqlite"
 )
 
 // needsOwnFile reports whether the data folder must have its SQLite file. After a move to Postgres, that file may be deleted.
@@ -22,7 +22,7 @@ func CheckOwnFile(ctx context.Context, cfg config.Config) error {
 	if !needsOwnFile(cfg) {
 		return nil
 	}
-	return folderfile.CheckFolder(ctx, cfg.Data)
+	return sqlite.CheckFolder(ctx, cfg.Data)
 }
 
 // checkNewStore fails if a process would make an SQLite store where a database server seems to be meant.
@@ -30,7 +30,7 @@ func checkNewStore(cfg config.Config, o Options) error {
 	switch {
 	case !needsOwnFile(cfg):
 		return nil
-	case !o.Restore && identity.CheckDatabase(cfg.Data) != nil:
+	case !o.Restore && datadir.CheckDatabase(cfg.Data) != nil:
 		return nil //nolint:nilerr // opening the folder reports the loss
 	case o.Serve:
 		return cfg.CheckNewStore()
@@ -41,7 +41,7 @@ func checkNewStore(cfg config.Config, o Options) error {
 
 // followCleanedFolder returns the configuration of the Postgres to which a folder without an SQLite file has moved, or else own.
 func followCleanedFolder(own config.Config, o Options) (config.Config, error) {
-	if own.Postgres.DSN != "" || !own.Embedded || o.Restore || identity.HasDatabase(own.Data) {
+	if own.Postgres.DSN != "" || !own.Embedded || o.Restore || datadir.HasDatabase(own.Data) {
 		return own, nil
 	}
 	f := recordedFolder(own.Data)
@@ -53,7 +53,7 @@ func followCleanedFolder(own config.Config, o Options) (config.Config, error) {
 
 // leftLogOwner returns the store that has written the folder's log, if that store's database was lost.
 func (t *Tier) leftLogOwner() string {
-	last, _ := identity.LastServed(t.Config.Data) // opening the tier has read it
+	last, _ := datadir.LastServed(t.Config.Data) // opening the tier has read it
 	if !t.onSQLite() || !hasLog(t.Config.Data) || last.ID == t.Identity() {
 		return ""
 	}
@@ -65,7 +65,7 @@ func (t *Tier) ClaimFolder(ctx context.Context) error {
 	if !t.onSQLite() {
 		return nil
 	}
-	id, err := identity.Identity(ctx, t.Tables()[0])
+	id, err := datadir.Identity(ctx, t.Tables()[0])
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (t *Tier) ClaimFolder(ctx context.Context) error {
 		t.log.Warn("no server will start on this folder", "cause", err)
 		return nil
 	}
-	return identity.Claim(t.Config.Data, id)
+	return datadir.Claim(t.Config.Data, id)
 }
 
 // LostFiles returns the error, if any, with which a server would report a lost or exchanged file. It changes nothing.
@@ -81,5 +81,5 @@ func LostFiles(ctx context.Context, cfg config.Config) error {
 	if !needsOwnFile(cfg) {
 		return nil
 	}
-	return cmp.Or(folderfile.CheckFolder(ctx, cfg.Data), kafkastandin.Check(filepath.Join(cfg.Data, logFolder)))
+	return cmp.Or(sqlite.CheckFolder(ctx, cfg.Data), kafkastandin.Check(filepath.Join(cfg.Data, logFolder)))
 }

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // lostIDs returns the check for lost text ids. It uses the recorded kinds of ids, which a command need not be given. Only the

@@ -10,9 +10,9 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 	"likectl/tiers/tier5"
 )
 

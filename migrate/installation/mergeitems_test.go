@@ -7,9 +7,9 @@ import (
 
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 )
 
 func TestMergeIsRefusedWhileASlotMoves(t *testing.T) {

@@ -15,8 +15,7 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
-	"likectl/pkg/identity"
+	"likectl/pkg/store/datadir"
 	"likectl/tiers"
 )
 
@@ -67,7 +66,7 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 		}
 	}
 	if first.Postgres.DSN == "" {
-		identity.WarnOfLostSecret(cfg.Data, cmp.Or(o.Log, Quiet()))
+		datadir.WarnOfLostSecret(cfg.Data, cmp.Or(o.Log, Quiet()))
 	}
 
 	if o.Serve && o.Register {
@@ -173,7 +172,7 @@ func RequireStore(cfg config.Config) error {
 	if cfg.Postgres.DSN != "" {
 		return nil
 	}
-	if err := identity.CheckDatabase(cfg.Data); err != nil && needsOwnFile(cfg) {
+	if err := datadir.CheckDatabase(cfg.Data); err != nil && needsOwnFile(cfg) {
 		return err
 	}
 	_, err := os.Stat(datadir.DatabaseIn(cfg.Data))

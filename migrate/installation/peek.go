@@ -11,14 +11,14 @@ import (
 	"likectl/migrate/internal/storecheck"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/placement"
 	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // peek passes the databases to the callback, without locking or changing them. It does nothing if Postgres cannot be opened.

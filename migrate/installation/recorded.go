@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	stored "likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	stored "likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // An API server runs with its own rules and records them, but must state every setting that the store has recorded.

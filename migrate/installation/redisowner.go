@@ -9,8 +9,8 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/internal/backends"
 	"likectl/pkg/config"
-	"likectl/pkg/identity"
 	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/redis"
 )
 
@@ -24,7 +24,7 @@ func RedisConflict(ctx context.Context, cfg config.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	err := peek(ctx, cfg, func(registry migrate.Registry, all []peeked) error {
-		id, err := identity.Identity(ctx, all[0].Tables())
+		id, err := datadir.Identity(ctx, all[0].Tables())
 		if err != nil {
 			return err
 		}

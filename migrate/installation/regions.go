@@ -11,9 +11,9 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
-	"likectl/pkg/global"
-	"likectl/pkg/mirror"
+	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/kafka/mirror"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
@@ -22,7 +22,7 @@ import (
 type regional struct {
 	probes tiers.Log
 	peers  peers.Peers
-	global global.GlobalCounts // nil if no global counter store is configured
+	global store.GlobalCounts // nil if no global counter store is configured
 	// StopRegionWorkers is nil until [Tier.StartRegionWorkers] is called.
 	StopRegionWorkers func()
 	monitor           *mirror.Monitor // only the region workers use this field

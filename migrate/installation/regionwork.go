@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/pkg/telemetry"
 	"likectl/tiers/tier5"
 )

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // DiagnoseRestrictions warns if the servers cannot list all restricted items. Other checks report a store that cannot be read.

@@ -7,8 +7,8 @@ import (
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 )
 

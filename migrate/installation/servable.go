@@ -9,9 +9,9 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	stored "likectl/pkg/store/profile"
 	"likectl/pkg/store/servable"
-	"likectl/pkg/store/tables"
+	stored "likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // This file decides whether this process may use its store. Package servable judges what the store has recorded. The

@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // The configuration decides which tier a process opens. Once the service has been migrated, the

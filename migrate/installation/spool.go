@@ -7,8 +7,8 @@ import (
 
 	"likectl/migrate/internal/backlogs"
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/datadir"
 	"likectl/pkg/spool"
+	"likectl/pkg/store/datadir"
 )
 
 func (t *Tier) openSpool(ctx context.Context) error {

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
-	"likectl/pkg/identity"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 )
 
@@ -58,7 +58,7 @@ func DiagnoseTopics(ctx context.Context, cfg config.Config) (findings []doctor.F
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
-		id, err := identity.Identity(ctx, all[0].Tables())
+		id, err := datadir.Identity(ctx, all[0].Tables())
 		if err != nil {
 			return err
 		}

@@ -7,7 +7,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // transfer returns the SQL databases, which hold the catalog and the tallies at every tier.

@@ -10,7 +10,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
 	"likectl/tiers/tier5"
 )
 
@@ -59,7 +58,7 @@ func (a *applier) await(ctx context.Context, ends []store.LogBounds) error {
 	if b.own.StartCounting == nil { // the region's servers apply the copy, and [Uncounted] watches them
 		return nil
 	}
-	err := backlog.AwaitBacklog(ctx, stalledAfter, func() (left int64, _ error) {
+	err := store.AwaitBacklog(ctx, stalledAfter, func() (left int64, _ error) {
 		log, err1 := b.own.Log.Bounds(ctx)
 		applied, err2 := appliedOffsets(ctx, b.own)
 		if err := errors.Join(err1, err2); err != nil {
@@ -73,7 +72,7 @@ func (a *applier) await(ctx context.Context, ends []store.LogBounds) error {
 		}
 		return left, nil
 	})
-	if !errors.Is(err, backlog.ErrStalled) {
+	if !errors.Is(err, store.ErrStalled) {
 		return err
 	}
 	if failure := a.failure.Load(); failure != nil {
@@ -106,7 +105,7 @@ func appliedOffsets(ctx context.Context, s *tier5.Stores) ([]int64, error) {
 
 // awaitNoLeases waits until the aggregators of a region have left, or their leases have expired.
 func awaitNoLeases(ctx context.Context, s *tier5.Stores) error {
-	return backlog.AwaitBacklog(ctx, 2*stalledAfter, func() (held int64, _ error) {
+	return store.AwaitBacklog(ctx, 2*stalledAfter, func() (held int64, _ error) {
 		for _, db := range s.Databases {
 			leases, err1 := db.Progress(ctx, s.Topic)
 			now, err2 := db.Now(ctx)

@@ -14,9 +14,9 @@ import (
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/mirror"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/kafka/mirror"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

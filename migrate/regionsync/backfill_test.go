@@ -11,11 +11,11 @@ import (
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
@@ -83,7 +83,7 @@ func (r logged) act(t *testing.T, op likes.Op, user int) {
 		like.LikedAt = now.Truncate(time.Second)
 	}
 	view := likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: likes.Views, Item: item}, Event: likes.NewEventID(now)}
-	require.NoError(t, event.AppendTo(t.Context(), r.log, r.Layout, []likes.Mutation{like, view}, nil))
+	require.NoError(t, logrecord.AppendTo(t.Context(), r.log, r.Layout, []likes.Mutation{like, view}, nil))
 }
 
 // servingHome returns a home region with likes and views that its log no longer has.

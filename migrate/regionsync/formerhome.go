@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

@@ -8,12 +8,11 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/mirror"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/kafka/mirror"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 
@@ -28,7 +27,7 @@ func scan(ctx context.Context, s *tier5.Stores, f func([]store.SlotEdge) error) 
 // replay appends another region's registers to a region's log, marked so that they are not mirrored.
 func replay(ctx context.Context, to *tier5.Stores, origin string, rs []store.SlotEdge) error {
 	return retry.Do(ctx, func() error {
-		return event.AppendTo(ctx, to.Log, to.Layout, tables.Map(rs, tables.Replay), map[string]string{store.Mirrored: origin})
+		return logrecord.AppendTo(ctx, to.Log, to.Layout, tables.Map(rs, tables.Replay), map[string]string{store.Mirrored: origin})
 	})
 }
 
@@ -36,9 +35,9 @@ func replay(ctx context.Context, to *tier5.Stores, origin string, rs []store.Slo
 func awaitApplied(ctx context.Context, s *tier5.Stores) error {
 	ends, err := s.Log.Bounds(ctx)
 	if err == nil {
-		err = backlog.AwaitBacklog(ctx, stalledAfter, func() (int64, error) { return unapplied(ctx, s, ends) })
+		err = store.AwaitBacklog(ctx, stalledAfter, func() (int64, error) { return unapplied(ctx, s, ends) })
 	}
-	if errors.Is(err, backlog.ErrStalled) {
+	if errors.Is(err, store.ErrStalled) {
 		return likes.Errorf(likes.ErrUnavailable, "records wait in the log of region %s (%w); check that an aggregator runs there", s.Region, err)
 	} else if err != nil {
 		return fmt.Errorf("region %s: %w", s.Region, err)
@@ -50,7 +49,7 @@ func awaitApplied(ctx context.Context, s *tier5.Stores) error {
 func unapplied(ctx context.Context, s *tier5.Stores, ends []store.LogBounds) (left int64, err error) {
 	applied, err := s.Flush(ctx)
 	for p := range min(len(ends), len(applied)) {
-		left += backlog.Unapplied(ends[p], applied[p])
+		left += store.Unapplied(ends[p], applied[p])
 	}
 	return left, err
 }

@@ -9,8 +9,8 @@ import (
 
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/shard"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"likectl/migrate"
-	"likectl/pkg/mirror"
+	"likectl/pkg/store/kafka/mirror"
 )
 
 // Manual is the [Operator] of regions on real servers. It only watches and gives instructions.

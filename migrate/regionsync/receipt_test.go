@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/longtest"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 
@@ -27,7 +27,7 @@ var errTopologyChanged = likes.Errorf(likes.ErrUnavailable, "the regions or thei
 
 // Write writes the batches. It fails if the topology has changed, so that no process copies from a former home region.
 func (r replica) Write(ctx context.Context, batches ...tables.Batch) error {
-	several, routes := r.own.All.(*clusters.Store)
+	several, routes := r.own.All.(*multidb.Store)
 	var first []tables.Batch
 	for _, t := range followedTables() { // text ids come before the rows that refer to them
 		for _, b := range batches {

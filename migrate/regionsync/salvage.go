@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

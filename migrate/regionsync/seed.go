@@ -8,8 +8,8 @@ import (
 
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

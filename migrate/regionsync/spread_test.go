@@ -9,12 +9,12 @@ import (
 	"likectl/migrate/copier"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 
@@ -27,7 +27,7 @@ func onTwo(t *testing.T, name string) (*tier5.Stores, *slots.Mover) {
 	halves, err2 := shard.Aligned(2)
 	s.Databases, s.Slots, s.Follow = append(s.Databases, second), halves, slots.New([]store.SlotMaps{first, second}, store.SlotMap{Home: halves})
 	require.NoError(t, errors.Join(err1, err2, second.Tables().Adopt(ctx, key), s.Follow.Begin(ctx)))
-	s.All, err1 = clusters.New(halves, []clusters.Member{first, second})
+	s.All, err1 = multidb.New(halves, []multidb.Member{first, second})
 	require.NoError(t, err1)
 	return s, &slots.Mover{First: first, Databases: []slots.Database{first, second}}
 }

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"likectl/migrate/internal/ranges"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // tallies returns the work that finds view and share totals that are lower in p.to than in p.from. A total
@@ -108,5 +108,5 @@ func (p pair) copyEvents(ctx context.Context, rows []tables.Row) error {
 			return err
 		}
 	}
-	return event.AppendTo(ctx, p.to.Log, p.to.Layout, adds, map[string]string{store.Mirrored: p.from.Region})
+	return logrecord.AppendTo(ctx, p.to.Log, p.to.Layout, adds, map[string]string{store.Mirrored: p.from.Region})
 }

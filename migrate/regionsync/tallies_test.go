@@ -6,11 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 func TestATotalIsNotCopiedIntoAMovingSlot(t *testing.T) {
@@ -20,7 +20,7 @@ func TestATotalIsNotCopiedIntoAMovingSlot(t *testing.T) {
 	var moving store.SlotMap
 	moving.States[shard.Slot(item)] = store.SlotFrozen
 	settled := p.to.Databases[0]
-	p.to.All, err = clusters.Following(slots.New(nil, moving), []clusters.Member{settled})
+	p.to.All, err = multidb.Following(slots.New(nil, moving), []multidb.Member{settled})
 	require.NoError(t, err)
 	require.ErrorContains(t, p.copyEvents(ctx, rowsOf(t, p.from, tables.Events)), "is being moved")
 	require.Empty(t, rowsOf(t, p.to, tables.Counters))

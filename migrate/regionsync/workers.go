@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/pace"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/mirror"
 	"likectl/pkg/store"
+	"likectl/pkg/store/kafka/mirror"
 	"likectl/tiers/tier5"
 )
 

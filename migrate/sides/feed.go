@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"likectl/migrate"
-	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 // feedHandover is a move between tiers 3 and 4 that also hands the change feed over to the tier that stays. It does so by

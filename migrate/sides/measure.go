@@ -11,8 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/store/readahead"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // measureFor is how long each cost is measured.
@@ -71,7 +70,7 @@ func (p planner) measureAll(ctx context.Context) error {
 const edgeInSequence = 2 * time.Microsecond
 
 func (p planner) readsAhead(ctx context.Context) bool {
-	scan := readahead.BeginScan(ctx, p.t.Auditor, 0)
+	scan := store.BeginScan(ctx, p.t.Auditor, 0)
 	if scan == nil {
 		return false
 	}

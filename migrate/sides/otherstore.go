@@ -10,11 +10,11 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // ThroughServer wraps c so that it refuses to start a move between SQLite and Postgres. Such a move must be

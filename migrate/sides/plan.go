@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers"
 )
 

@@ -9,9 +9,9 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
-	"likectl/pkg/mirror"
+	"likectl/pkg/store/kafka/mirror"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

@@ -13,7 +13,6 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/recount"
 )
 
 // unstripedRepartition is the move to another topic within tier 3. Both topics may write at once: Postgres changes a
@@ -144,7 +143,7 @@ func (s topicStores) drop(ctx context.Context, topic string) error {
 	err := s.makeSoleWriter(ctx)
 	for _, db := range s.databases {
 		if err == nil {
-			err = recount.InheritRecount(ctx, db, s.serving.Topic, topic)
+			err = store.InheritRecount(ctx, db, s.serving.Topic, topic)
 		}
 		if err == nil {
 			err = dropTopic(ctx, db, topic)

@@ -10,12 +10,12 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
-	"likectl/pkg/mirror"
 	"likectl/pkg/placement"
 	"likectl/pkg/store"
+	"likectl/pkg/store/kafka/mirror"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

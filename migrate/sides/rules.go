@@ -8,7 +8,7 @@ import (
 	"likectl/migrate"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
-	"likectl/pkg/store/profile"
+	"likectl/pkg/store/sqlstore/profile"
 )
 
 // targetPath returns the target file in a record of an earlier release, which has no [migrate.Rules], or "".

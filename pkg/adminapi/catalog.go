@@ -4,28 +4,28 @@ import (
 	"cmp"
 	"context"
 
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const pathCatalog, pathCatalogPage = "/admin/v1/catalog", "/admin/v1/catalog/page"
 
 type catalogAnswer struct {
-	bulk.CatalogResult
+	store.CatalogResult
 	Error *fault `json:"error,omitempty"`
 }
 
 // WithCatalog adds the route that writes items, blocks and follows in bulk.
-func (h *Handler) WithCatalog(catalog bulk.CatalogWriter) *Handler {
-	post(h, pathCatalog, func(ctx context.Context, batch bulk.CatalogBatch) (catalogAnswer, error) {
+func (h *Handler) WithCatalog(catalog store.CatalogWriter) *Handler {
+	post(h, pathCatalog, func(ctx context.Context, batch store.CatalogBatch) (catalogAnswer, error) {
 		result, err := catalog.WriteCatalog(ctx, batch)
 		return catalogAnswer{result, newFault(err)}, nil
 	})
 	return h
 }
 
-// WriteCatalog implements [bulk.CatalogWriter].
-func (c *Client) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+// WriteCatalog implements [store.CatalogWriter].
+func (c *Client) WriteCatalog(ctx context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	answer, err := postJSON[catalogAnswer](ctx, c, pathCatalog, b)
 	return answer.CatalogResult, cmp.Or(err, answer.Error.err())
 }

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/base/pace"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // cleaner is the state of the cleanup job, which deletes old pages and anonymizes the entries of erased users.

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/feedtest"
 )

@@ -7,8 +7,8 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // An operator may delete edges with SQL. A trigger reports them like those of an erasure. Their user may

@@ -1,6 +1,6 @@
 // Package changes is the change feed: one ordered list of likes and unlikes, at every tier.
 //
-// The transaction that applies a write also adds it to the database's outbox (pkg/store/outbox). A job called the
+// The transaction that applies a write also adds it to the database's outbox (pkg/store/sqlstore/outbox). A job called the
 // sequencer moves committed writes from the outboxes to pages in the first database, and gives each write a position.
 // The API, the webhooks and the top lists read only those pages, so they cannot slow a write down.
 //
@@ -21,8 +21,8 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Database is one of a service's SQL databases.

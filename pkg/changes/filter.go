@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 // Selection is a filter as users write it: two lists of names, separated by commas. An empty list selects everything.

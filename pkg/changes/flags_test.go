@@ -10,8 +10,8 @@ import (
 
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/feedtest"
 )
 

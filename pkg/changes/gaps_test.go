@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/feedtest"
 )
 

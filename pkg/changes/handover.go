@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // handover decides which tier's entries enter the feed during a migration between tiers 3 and 4. Both tiers then apply

@@ -10,8 +10,8 @@ import (
 
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // The ids of the jobs, and of rows that are stored like jobs.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // ErrExpired means that the changes after a cursor are no longer in the feed, or that the cursor belongs

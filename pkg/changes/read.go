@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Change is a like or an unlike, as consumers get it.

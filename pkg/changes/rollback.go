@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // A failover or a restore can roll a database back. The cursors of webhooks and top lists roll back with the first

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // head is the state of the sequencer, the job that moves entries from the outboxes to the feed.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // walkStored visits the stored entries in the order in which they pass through the tables, so that none that moves

@@ -6,8 +6,8 @@ import (
 
 	"likectl/pkg/base/clock"
 	"likectl/pkg/base/pace"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const (

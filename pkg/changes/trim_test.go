@@ -13,9 +13,9 @@ import (
 
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/testcontainers/support/feedtest"

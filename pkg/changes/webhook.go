@@ -21,7 +21,7 @@ import (
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/internal/websign"
-	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 // Webhook is an HTTP endpoint that receives the feed. Messages follow the Standard Webhooks specification.

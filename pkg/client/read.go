@@ -10,7 +10,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
+	"likectl/pkg/store/listing"
 )
 
 type countsQuery struct {

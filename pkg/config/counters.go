@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/profile"
+	"likectl/pkg/store/sqlstore/profile"
 )
 
 // Counters are the configured counters by name.

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // InPod reports whether this process runs in Kubernetes, where some advice differs.

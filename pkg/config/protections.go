@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // This file compares a configuration with the settings that a store has recorded. A server must state each of them.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/store/profile"
+	"likectl/pkg/store/sqlstore/profile"
 )
 
 // recordOf returns a configuration's rules as a store gives them back.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"maps"
 
-	"likectl/pkg/store/profile"
+	"likectl/pkg/store/sqlstore/profile"
 )
 
 // Rules returns the settings that a store records for its API servers.

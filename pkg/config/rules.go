@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // The tag "is" of a key, or of its section, says who decides its value.

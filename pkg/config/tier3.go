@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // Cluster is one of several databases. Each database stores the items of some hash slots.

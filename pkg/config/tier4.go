@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"likectl/pkg/base/fileio"
-	"likectl/pkg/shard"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/redis"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // Cassandra configures the store that holds the edges from tier 4 on.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/mirror"
 	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/kafka/mirror"
 )
 
 // Region holds one region's backend addresses. All regions share the other settings.

@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/deadletter"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/suites/storetest"
 )
 
@@ -26,7 +26,7 @@ var began = time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
 func record(user int64) store.Record {
 	item := likes.Item{Type: 1, ID: likes.ItemID(user)}
 	m := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: item, User: likes.UserID(user)}, Fixed: likes.ClockAt(began, uint16(user))}
-	return store.Record{Time: began, Key: event.AppendKey(nil, item), Value: event.Append(nil, event.Of(m, likes.EventID{}, "post", 0))}
+	return store.Record{Time: began, Key: logrecord.AppendKey(nil, item), Value: logrecord.Append(nil, logrecord.Of(m, likes.EventID{}, "post", 0))}
 }
 
 func letter(partition int, offset int64, minute int, r store.Record, reason string) deadletter.Letter {
@@ -155,7 +155,7 @@ func TestWhatIsLongerThanAnyEventIsCut(t *testing.T) {
 	require.Equal(t, len(long.Key)+len(long.Value), len(got[0].Key)+len(got[0].Value)+got[0].Cut)
 	require.Less(t, len(got[0].Key)+len(got[0].Value)+len(got[0].Reason), 100<<10)
 	require.Equal(t, strings.Repeat("ü", 512)+"…", got[0].Reason)
-	_, err := event.Parse(got[0].Value)
+	_, err := logrecord.Parse(got[0].Value)
 	require.NoError(t, err, "what is left happens to be an event")
 	r, err := deadletter.Replay(t.Context(), dead, log, deadletter.Options{})
 	require.NoError(t, err)
@@ -257,7 +257,7 @@ func TestReplay(t *testing.T) {
 		t.Helper()
 		require.Len(t, reasons, 6)
 		for name, says := range map[string]string{
-			"0:1": "<nil>", "0:2": "<nil>", "0:3": "<nil>", "1:1": "the key names item 1:9 and the event item 1:3", "1:2": event.ErrVersion.Error(), "1:3": event.ErrPoison.Error(),
+			"0:1": "<nil>", "0:2": "<nil>", "0:3": "<nil>", "1:1": "the key names item 1:9 and the event item 1:3", "1:2": logrecord.ErrVersion.Error(), "1:3": logrecord.ErrPoison.Error(),
 		} {
 			require.Contains(t, reasons[topic+" "+name], says)
 		}
@@ -279,7 +279,7 @@ func TestReplay(t *testing.T) {
 	require.Equal(t, map[string]int{string(record(1).Value): 1, string(record(2).Value): 1, string(extra.Value): 1}, inLog(log))
 	for p := range log.Partitions() {
 		for _, r := range log.Records(p) {
-			item, err := event.ParseKey(r.Key)
+			item, err := logrecord.ParseKey(r.Key)
 			require.NoError(t, err)
 			require.Equal(t, p, shard.Partition(item, log.Partitions()))
 			require.Nil(t, r.Headers)

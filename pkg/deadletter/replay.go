@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // Options configures a replay.
@@ -75,11 +75,11 @@ func Readable(l *Letter) (likes.Item, error) {
 	if l.Cut > 0 {
 		return likes.Item{}, likes.Errorf(likes.ErrInvalid, "it is longer than any event, and its last %d bytes are not here", l.Cut)
 	}
-	e, err := event.Parse(l.Value)
+	e, err := logrecord.Parse(l.Value)
 	if err != nil {
 		return likes.Item{}, err
 	}
-	if item, err := event.ParseKey(l.Key); err == nil && item != e.Edge.Item {
+	if item, err := logrecord.ParseKey(l.Key); err == nil && item != e.Edge.Item {
 		return likes.Item{}, likes.Errorf(likes.ErrInvalid, "the key names item %d:%d and the event item %d:%d", item.Type, item.ID, e.Edge.Item.Type, e.Edge.Item.ID)
 	}
 	return e.Edge.Item, nil
@@ -118,7 +118,7 @@ func (r *replay) take(ctx context.Context, l *Letter, f fingerprint, item likes.
 		r.notify(l, nil)
 		return nil
 	}
-	e, err := event.Parse(l.Value)
+	e, err := logrecord.Parse(l.Value)
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (r *replay) take(ctx context.Context, l *Letter, f fingerprint, item likes.
 	if _, refused := r.refused[h.partition]; refused {
 		return nil
 	}
-	h.record = store.Record{Time: time.Now(), Key: event.AppendKey(nil, item), Value: h.Value}
+	h.record = store.Record{Time: time.Now(), Key: logrecord.AppendKey(nil, item), Value: h.Value}
 	if r.bytes+size(&h.record) > maxBatchBytes {
 		if err := r.flush(ctx); err != nil {
 			return err

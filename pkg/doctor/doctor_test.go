@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	containers "likectl/testcontainers"

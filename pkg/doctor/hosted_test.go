@@ -20,8 +20,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/longtest"

@@ -10,8 +10,7 @@ import (
 	"syscall"
 
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
-	"likectl/pkg/identity"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlite"
 )
 
@@ -65,7 +64,7 @@ func (r *Report) secret(info datadir.Info) {
 		r.ok(check, "32 bytes in LIKECTL_SECRET", "tokens can be issued and verified; all instances and commands need the same")
 	case info.Secret == nil:
 		r.ok(check, "32 bytes, readable by its owner only", "tokens can be issued and verified; instances behind one load balancer need the same secret")
-	case identity.SecretLost(info.Path):
+	case datadir.SecretLost(info.Path):
 		r.bad(Warn, check, datadir.SecretIn(info.Path)+" is missing, although the folder has a database",
 			"the next start makes a new one, and earlier tokens and receipts are then invalid", "put your copy of the file back")
 	case errors.Is(info.Secret, fs.ErrNotExist):
@@ -121,11 +120,11 @@ func (r *Report) openFiles(cfg config.Config) {
 // noDatabase tells a new folder from one whose store has moved to Postgres. A lost database has a finding of its own.
 func (r *Report) noDatabase(folder string) {
 	const check = "sqlite"
-	last, _ := identity.LastServed(folder) // CheckDatabase fails for a damaged record
+	last, _ := datadir.LastServed(folder) // CheckDatabase fails for a damaged record
 	_, secretErr := os.Stat(datadir.SecretIn(folder))
 	_, served := datadir.LastAnnounced(folder)
 	switch {
-	case identity.CheckDatabase(folder) != nil:
+	case datadir.CheckDatabase(folder) != nil:
 	case last.Postgres != "":
 		r.bad(Warn, check, "no database; the folder last served "+last.Postgres, "that store was not checked", "give doctor its configuration with -c")
 	case secretErr == nil, served:
@@ -153,7 +152,7 @@ func (r *Report) wholeFile(ctx context.Context, check, path string) {
 // sqlite checks the embedded database, including the integrity of every page.
 func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.Info) {
 	const check = "sqlite"
-	if !identity.HasDatabase(info.Path) {
+	if !datadir.HasDatabase(info.Path) {
 		r.noDatabase(info.Path)
 		return
 	}

@@ -12,8 +12,8 @@ import (
 
 	"likectl/pkg/base/clock"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 )
 

@@ -3,11 +3,11 @@ package doctor
 import (
 	"context"
 
-	"likectl/pkg/store/recount"
+	"likectl/pkg/store"
 )
 
 // recount reports counts that may be wrong after lost commits.
-func (r *Report) recount(ctx context.Context, db recount.Recounts, topic string) {
+func (r *Report) recount(ctx context.Context, db store.Recounts, topic string) {
 	const check = "postgres recount"
 	state, err := db.Recount(ctx, topic)
 	switch {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"likectl/pkg/config"
-	"likectl/pkg/mirror"
+	"likectl/pkg/store/kafka/mirror"
 )
 
 // probeTimeout is how long a test record may take to be mirrored to another region.

@@ -15,18 +15,18 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // catalogs holds the tables and the output columns of each kind of rows.
-var catalogs = map[bulk.CatalogTable]struct {
+var catalogs = map[store.CatalogTable]struct {
 	tables  []*tables.Table
 	columns []string
 }{
-	bulk.ItemsTable:   {[]*tables.Table{tables.Items}, []string{"item_type", "item_id", "owner_id", "visibility", "state", "counts"}},
-	bulk.BlocksTable:  {[]*tables.Table{tables.Blocks, tables.ItemBlocks}, []string{"blocker_id", "item_type", "item_id", "blocked_id"}},
-	bulk.FollowsTable: {[]*tables.Table{tables.Follows}, []string{"follower_id", "followee_id"}},
+	store.ItemsTable:   {[]*tables.Table{tables.Items}, []string{"item_type", "item_id", "owner_id", "visibility", "state", "counts"}},
+	store.BlocksTable:  {[]*tables.Table{tables.Blocks, tables.ItemBlocks}, []string{"blocker_id", "item_type", "item_id", "blocked_id"}},
+	store.FollowsTable: {[]*tables.Table{tables.Follows}, []string{"follower_id", "followee_id"}},
 }
 
 // CatalogPages returns the rows of a table that follow a key, or its first rows for nil. An empty page ends the table.
@@ -34,14 +34,14 @@ type CatalogPages = func(ctx context.Context, table string, after *tables.Row) (
 
 // Catalog writes all items, blocks or follows as CSV or JSON Lines, and returns their number. It uses only the Format,
 // Types and IDs of c. After an error other than [ErrLostIDs], the output is unusable.
-func Catalog(ctx context.Context, pages CatalogPages, kind bulk.CatalogTable, out io.Writer, c Config) (n int64, err error) {
+func Catalog(ctx context.Context, pages CatalogPages, kind store.CatalogTable, out io.Writer, c Config) (n int64, err error) {
 	catalog, ok := catalogs[kind]
 	if !ok || (c.Format != CSV && c.Format != JSONL) {
 		return 0, likes.Errorf(likes.ErrInvalid, "%s cannot be written as %s", kind, c.Format)
 	}
 
 	e := catalogEncoder{Config: c, columns: catalog.columns}
-	if kind == bulk.ItemsTable {
+	if kind == store.ItemsTable {
 		if err := e.addItemColumns(ctx, pages); err != nil {
 			return 0, err
 		}

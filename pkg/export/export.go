@@ -17,7 +17,6 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/readahead"
 )
 
 // Config selects the edges to export and the output format.
@@ -103,7 +102,7 @@ func (e *Export) walk(ctx context.Context) error {
 		e.estimate.Store(n)
 	}
 
-	return readahead.ScanEdges(ctx, e.walker, c, 0, func(page []likes.Member) error { return e.write(ctx, page) })
+	return store.ScanEdges(ctx, e.walker, c, 0, func(page []likes.Member) error { return e.write(ctx, page) })
 }
 
 // user exports the edges of the user in Config.User, one counter at a time.

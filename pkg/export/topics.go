@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // topics reads the topics alongside the items. Both tables have the same key.

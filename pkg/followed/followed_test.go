@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/followed"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/feedtest"
 )

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
+	"likectl/pkg/store/fold"
 )
 
 // pass holds the state for comparing one log partition with the databases.

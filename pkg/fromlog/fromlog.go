@@ -41,9 +41,8 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // Limits on a scan.
@@ -311,7 +310,7 @@ func (s *Stores) Left(ctx context.Context, ends []store.LogBounds) (left int64, 
 	for c := range next {
 		for p, bounds := range ends {
 			if s.layout(len(ends)).Holds(&s.Slots, c, p) {
-				left += backlog.Unapplied(bounds, next[c][p])
+				left += store.Unapplied(bounds, next[c][p])
 			}
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 	"likectl/pkg/fromlog"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // some appends the test data: 10 items with 20 likes each, some unlikes, and views.

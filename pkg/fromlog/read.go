@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
 )
 
 // op is a decoded log record.
@@ -111,10 +111,10 @@ func (p *pass) take(r *store.Record) {
 		p.add(func(sum *Summary) { sum.ContinuedIn = next })
 		return
 	}
-	item, err := event.ParseKey(r.Key)
+	item, err := logrecord.ParseKey(r.Key)
 	var m likes.Mutation
 	if err == nil {
-		m, err = event.ParseIn(p.layout(p.Log.Partitions()), item, r.Value, p.partition)
+		m, err = logrecord.ParseIn(p.layout(p.Log.Partitions()), item, r.Value, p.partition)
 	}
 	if err != nil {
 		p.add(func(sum *Summary) { sum.Unreadable++ })

@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
 )
 
 // Rewound describes how far one database is moved back in one log partition, so
@@ -79,7 +78,7 @@ func (w *Walk) Rewind(ctx context.Context, all []Rewound, each func(Rewound) err
 // is running. In that case, the next aggregator to start will apply the records.
 func (w *Walk) Await(ctx context.Context, all []Rewound, done *atomic.Int64) error {
 	idle := time.Now()
-	return backlog.AwaitBacklog(ctx, backlog.Forever, func() (int64, error) {
+	return store.AwaitBacklog(ctx, store.Forever, func() (int64, error) {
 		sum, left, held, err := w.applied(ctx, all)
 		if err != nil || left == 0 {
 			done.Store(sum)

@@ -13,12 +13,12 @@ import (
 	"go.uber.org/goleak"
 	_ "modernc.org/sqlite"
 
-	"likectl/pkg/event"
-	"likectl/pkg/fold"
 	"likectl/pkg/fromlog"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/fold"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sqlite"
 	"likectl/testcontainers/suites/storetest"
 )
@@ -94,7 +94,7 @@ func (s *stand) append(at time.Time, ms ...likes.Mutation) {
 		}
 		p := shard.Partition(m.Edge.Item, partitions)
 		parts[p].Records = append(parts[p].Records, store.Record{
-			Time: at, Key: event.AppendKey(nil, m.Edge.Item), Value: event.Append(nil, event.Of(m, likes.EventID{}, "post", 0)),
+			Time: at, Key: logrecord.AppendKey(nil, m.Edge.Item), Value: logrecord.Append(nil, logrecord.Of(m, likes.EventID{}, "post", 0)),
 		})
 	}
 	s.log.Append(s.t.Context(), parts)
@@ -136,7 +136,7 @@ func (s *stand) aggregate(ctx context.Context, parts, most int) error {
 			to := min(share.Next+int64(most), int64(len(rs)))
 			var ops, adds []likes.Mutation
 			for _, r := range rs[share.Next:to] {
-				e, err := event.Parse(r.Value)
+				e, err := logrecord.Parse(r.Value)
 				switch {
 				case err != nil: // a dead letter
 				case e.Op == likes.Add:

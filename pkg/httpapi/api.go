@@ -21,11 +21,10 @@ import (
 	"likectl/pkg/internal/page"
 	"likectl/pkg/internal/widget"
 	"likectl/pkg/likes"
-	pages "likectl/pkg/listing"
 	"likectl/pkg/preload"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
+	pages "likectl/pkg/store/listing"
 	"likectl/pkg/version"
 )
 
@@ -253,13 +252,13 @@ func (a *API) catalogRoutes() []route {
 	return []route{
 		{"PUT", "/v1/items", mutating, service, jsonBody, a.putItem},
 		{"DELETE", "/v1/items", mutating, service, bodyOrQuery, a.deleteItem},
-		{"PUT", "/v1/blocks", mutating, service, jsonBody, a.relation(bulk.BlocksTable, true)},
-		{"DELETE", "/v1/blocks", mutating, service, bodyOrQuery, a.relation(bulk.BlocksTable, false)},
-		{"PUT", "/v1/follows", mutating, service, jsonBody, a.relation(bulk.FollowsTable, true)},
-		{"DELETE", "/v1/follows", mutating, service, bodyOrQuery, a.relation(bulk.FollowsTable, false)},
-		{"POST", "/v1/items:batch", mutating, service, jsonBody, a.catalogBatch(bulk.ItemsTable)},
-		{"POST", "/v1/blocks:batch", mutating, service, jsonBody, a.catalogBatch(bulk.BlocksTable)},
-		{"POST", "/v1/follows:batch", mutating, service, jsonBody, a.catalogBatch(bulk.FollowsTable)},
+		{"PUT", "/v1/blocks", mutating, service, jsonBody, a.relation(store.BlocksTable, true)},
+		{"DELETE", "/v1/blocks", mutating, service, bodyOrQuery, a.relation(store.BlocksTable, false)},
+		{"PUT", "/v1/follows", mutating, service, jsonBody, a.relation(store.FollowsTable, true)},
+		{"DELETE", "/v1/follows", mutating, service, bodyOrQuery, a.relation(store.FollowsTable, false)},
+		{"POST", "/v1/items:batch", mutating, service, jsonBody, a.catalogBatch(store.ItemsTable)},
+		{"POST", "/v1/blocks:batch", mutating, service, jsonBody, a.catalogBatch(store.BlocksTable)},
+		{"POST", "/v1/follows:batch", mutating, service, jsonBody, a.catalogBatch(store.FollowsTable)},
 		{"GET", "/v1/users/{id}/totals", readOnly, service, noBody, a.userTotals},
 		{"DELETE", "/v1/users/{id}", mutating, service, noBody, a.eraseUser},
 	}

@@ -9,14 +9,13 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
 )
 
 // The routes in this file decide who may see an item, so they require a service token.
 
 // putItem answers PUT /v1/items.
 func (a *API) putItem(ctx context.Context, c *call) error {
-	row, err := c.decoder().catalogRow(bulk.ItemsTable)
+	row, err := c.decoder().catalogRow(store.ItemsTable)
 	if err != nil {
 		return err
 	}
@@ -34,7 +33,7 @@ func (a *API) deleteItem(ctx context.Context, c *call) error {
 
 // changeItem stores a change of an item and of its topic, and responds with the item as it is now.
 func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange, topic *string) error {
-	if _, ok := a.cfg.Catalog.(bulk.CatalogWriter); topic != nil && !ok {
+	if _, ok := a.cfg.Catalog.(store.CatalogWriter); topic != nil && !ok {
 		return likes.Errorf(likes.ErrInvalid, "topic: this service stores no topics")
 	}
 	current, changed, added, err := a.storeItem(ctx, c, change)
@@ -111,7 +110,7 @@ func (a *API) storeItem(ctx context.Context, c *call, change store.ItemChange) (
 		*owner = owners[0]
 		text, tried := c.names.known[ids.Items][int64(change.Item.ID)], change
 		if tried.Item.ID, added, err = adder.AddItem(ctx, text, change); added || err != nil {
-			a.invalidate(bulk.ItemsTable, err, bulk.CatalogRow{Item: tried.Item})
+			a.invalidate(store.ItemsTable, err, store.CatalogRow{Item: tried.Item})
 			c.names.remember(ids.Items, int64(tried.Item.ID), text)
 			return tried.Over(now), added, added, err
 		}
@@ -120,23 +119,23 @@ func (a *API) storeItem(ctx context.Context, c *call, change store.ItemChange) (
 		return now, false, false, err
 	}
 	now, changed, err = a.cfg.Catalog.PutItem(ctx, change)
-	a.invalidate(bulk.ItemsTable, err, bulk.CatalogRow{Item: change.Item, Level: change.Level, State: change.State, HideCounts: change.HideCounts})
+	a.invalidate(store.ItemsTable, err, store.CatalogRow{Item: change.Item, Level: change.Level, State: change.State, HideCounts: change.HideCounts})
 	return now, changed, false, err
 }
 
 // invalidate drops the cached rows that a write may have changed. A write that an outage has refused has changed nothing,
 // and must not cost visitors the last known rows.
-func (a *API) invalidate(table bulk.CatalogTable, outcome error, rows ...bulk.CatalogRow) {
+func (a *API) invalidate(table store.CatalogTable, outcome error, rows ...store.CatalogRow) {
 	refused := errors.Is(outcome, likes.ErrUnavailable) && !errors.Is(outcome, likes.ErrUncertain)
 	if !refused {
-		bulk.CatalogBatch{Table: table, Rows: rows}.Invalidate(a.cfg.Guard)
+		store.CatalogBatch{Table: table, Rows: rows}.Invalidate(a.cfg.Guard)
 	}
 }
 
 // changeTopic sets an item's topic unless it is nil, and returns the current one. An item that was just added has none.
 func (a *API) changeTopic(ctx context.Context, item likes.Item, topic *string, added bool) (now string, changed bool, err error) {
-	if w, ok := a.cfg.Catalog.(bulk.CatalogWriter); ok && topic != nil {
-		result, err := w.WriteCatalog(ctx, bulk.CatalogBatch{Table: bulk.Topics, Rows: []bulk.CatalogRow{{Item: item, Topic: topic}}})
+	if w, ok := a.cfg.Catalog.(store.CatalogWriter); ok && topic != nil {
+		result, err := w.WriteCatalog(ctx, store.CatalogBatch{Table: store.Topics, Rows: []store.CatalogRow{{Item: item, Topic: topic}}})
 		return *topic, result.Changed > 0, err
 	}
 	if a.cfg.Topic != nil && !added {
@@ -174,7 +173,7 @@ func countsName(hide bool) string {
 }
 
 // relation returns the handler of PUT and DELETE on /v1/blocks and /v1/follows.
-func (a *API) relation(table bulk.CatalogTable, on bool) func(context.Context, *call) error {
+func (a *API) relation(table store.CatalogTable, on bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
 		row, err := c.decoder().catalogRow(table)
 		if err == nil {
@@ -184,7 +183,7 @@ func (a *API) relation(table bulk.CatalogTable, on bool) func(context.Context, *
 			return err
 		}
 		var changed bool
-		if table == bulk.BlocksTable {
+		if table == store.BlocksTable {
 			changed, err = a.cfg.Catalog.PutBlock(ctx, row.Block(), on)
 		} else {
 			changed, err = a.cfg.Catalog.PutFollow(ctx, row.Follow(), on)

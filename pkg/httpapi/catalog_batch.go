@@ -5,12 +5,12 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
-// catalogBatch returns the handler of a batch route. The route responds with 404 unless the catalog implements [bulk.CatalogWriter].
-func (a *API) catalogBatch(table bulk.CatalogTable) func(context.Context, *call) error {
-	w, ok := a.cfg.Catalog.(bulk.CatalogWriter)
+// catalogBatch returns the handler of a batch route. The route responds with 404 unless the catalog implements [store.CatalogWriter].
+func (a *API) catalogBatch(table store.CatalogTable) func(context.Context, *call) error {
+	w, ok := a.cfg.Catalog.(store.CatalogWriter)
 	if !ok {
 		return refuse(errRoute).serve
 	}
@@ -38,8 +38,8 @@ func (a *API) catalogBatch(table bulk.CatalogTable) func(context.Context, *call)
 
 // resolveRows converts text ids to keys. If mode is Create, it handles only the rows to add. Otherwise
 // it handles only the rows to remove.
-func (c *call) resolveRows(ctx context.Context, mode ids.Mode, rows []bulk.CatalogRow) error {
-	var chosen []*bulk.CatalogRow
+func (c *call) resolveRows(ctx context.Context, mode ids.Mode, rows []store.CatalogRow) error {
+	var chosen []*store.CatalogRow
 	var users []likes.UserID
 	var items []likes.Item
 	for i, r := range rows {

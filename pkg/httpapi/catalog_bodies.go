@@ -5,24 +5,24 @@ import (
 
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // catalogShapes has the shape of a row of each table.
-var catalogShapes = map[bulk.CatalogTable]shape{
-	bulk.ItemsTable:   {itemMembers, []string{"owner_id", "visibility", "state", "counts", "topic", "locked"}},
-	bulk.BlocksTable:  {[]string{"blocked_id"}, []string{"item_id", "item_type", "blocker_id"}},
-	bulk.FollowsTable: {required: []string{"follower_id", "followee_id"}},
+var catalogShapes = map[store.CatalogTable]shape{
+	store.ItemsTable:   {itemMembers, []string{"owner_id", "visibility", "state", "counts", "topic", "locked"}},
+	store.BlocksTable:  {[]string{"blocked_id"}, []string{"item_id", "item_type", "blocker_id"}},
+	store.FollowsTable: {required: []string{"follower_id", "followee_id"}},
 }
 
 // catalogBatch reads the body of a batch route, in which a block or a follow may have an action.
-func (d *decoder) catalogBatch(table bulk.CatalogTable) (bulk.CatalogBatch, error) {
+func (d *decoder) catalogBatch(table store.CatalogTable) (store.CatalogBatch, error) {
 	s := catalogShapes[table]
-	if table != bulk.ItemsTable {
+	if table != store.ItemsTable {
 		s.optional = append(slices.Clip(s.optional), "action")
 	}
 
-	b := bulk.CatalogBatch{Table: table}
+	b := store.CatalogBatch{Table: table}
 	err := d.object(batchShape, func(string) error {
 		return d.list(likes.MaxApply, func() error {
 			r, err := d.shapedRow(table, s)
@@ -34,13 +34,13 @@ func (d *decoder) catalogBatch(table bulk.CatalogTable) (bulk.CatalogBatch, erro
 }
 
 // catalogRow reads an item, a block or a follow.
-func (d *decoder) catalogRow(table bulk.CatalogTable) (bulk.CatalogRow, error) {
+func (d *decoder) catalogRow(table store.CatalogTable) (store.CatalogRow, error) {
 	return d.shapedRow(table, catalogShapes[table])
 }
 
-func (d *decoder) shapedRow(table bulk.CatalogTable, s shape) (r bulk.CatalogRow, err error) {
+func (d *decoder) shapedRow(table store.CatalogTable, s shape) (r store.CatalogRow, err error) {
 	err = d.object(s, func(member string) error { return d.catalogMember(table, member, &r) })
-	if err == nil && table == bulk.BlocksTable {
+	if err == nil && table == store.BlocksTable {
 		err = d.checkBlock(r)
 	}
 	if err != nil {
@@ -49,7 +49,7 @@ func (d *decoder) shapedRow(table bulk.CatalogTable, s shape) (r bulk.CatalogRow
 	return r, d.check(table.Check(r))
 }
 
-func (d *decoder) catalogMember(table bulk.CatalogTable, member string, r *bulk.CatalogRow) (err error) {
+func (d *decoder) catalogMember(table store.CatalogTable, member string, r *store.CatalogRow) (err error) {
 	var word int
 	switch member {
 	case "item_id":
@@ -85,7 +85,7 @@ func (d *decoder) catalogMember(table bulk.CatalogTable, member string, r *bulk.
 }
 
 // checkBlock checks that a block has either blocker_id, or both item_id and item_type.
-func (d *decoder) checkBlock(r bulk.CatalogRow) error {
+func (d *decoder) checkBlock(r store.CatalogRow) error {
 	switch hasItem := r.Item != (likes.Item{}); {
 	case r.User != 0 && hasItem:
 		return d.failMember("blocker_id", "not allowed beside an item: want either")

@@ -11,7 +11,6 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
 )
 
 // tell sends a change as a backend.
@@ -119,7 +118,7 @@ func FuzzDecodeCatalog(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		for table := range catalogShapes {
 			row, err := decoderOf(body).catalogRow(table)
-			got := map[bulk.CatalogTable]any{bulk.ItemsTable: row.ItemChange(), bulk.BlocksTable: row.Block(), bulk.FollowsTable: row.Follow()}[table]
+			got := map[store.CatalogTable]any{store.ItemsTable: row.ItemChange(), store.BlocksTable: row.Block(), store.FollowsTable: row.Follow()}[table]
 			if err != nil {
 				require.ErrorIs(t, err, likes.ErrInvalid)
 				continue

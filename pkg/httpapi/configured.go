@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/profile"
+	"likectl/pkg/store/sqlstore/profile"
 	"likectl/pkg/top"
 )
 

@@ -3,9 +3,8 @@ package httpapi
 import (
 	"context"
 
-	"likectl/pkg/cursor"
 	"likectl/pkg/likes"
-	pages "likectl/pkg/listing"
+	pages "likectl/pkg/store/listing"
 )
 
 // pager returns one page of a list, and the cursor of the next page.
@@ -17,14 +16,14 @@ func byTime(of likes.Edge, read func(after likes.Member, limit int) ([]likes.Mem
 	return func(from likes.Cursor, limit int) (page []likes.Member, next likes.Cursor, err error) {
 		after := pages.Start()
 		if from != "" {
-			if after, err = cursor.ParseLatestCursor(from, of); err != nil {
+			if after, err = pages.ParseLatestCursor(from, of); err != nil {
 				return nil, "", err
 			}
 		}
 		if page, err = read(after, limit+1); err != nil || len(page) <= limit {
 			return page, "", err
 		}
-		return page[:limit], cursor.LatestCursor(of, page[limit-1]), nil
+		return page[:limit], pages.LatestCursor(of, page[limit-1]), nil
 	}
 }
 

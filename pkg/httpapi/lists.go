@@ -5,11 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"likectl/pkg/cursor"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
-	pages "likectl/pkg/listing"
+	pages "likectl/pkg/store/listing"
 )
 
 // defaultPage is the default page size.
@@ -150,9 +149,9 @@ func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, view
 		if len(shown) > l.limit {
 			shown = shown[:l.limit]
 			if l.latest {
-				return shown, cursor.LatestCursor(likes.Edge{Counter: l.counter, Item: item}, shown[l.limit-1]), nil
+				return shown, pages.LatestCursor(likes.Edge{Counter: l.counter, Item: item}, shown[l.limit-1]), nil
 			}
-			return shown, cursor.LikersCursor(l.counter, item, shown[l.limit-1].Edge.User), nil
+			return shown, pages.LikersCursor(l.counter, item, shown[l.limit-1].Edge.User), nil
 		}
 		if more == "" {
 			return shown, "", nil
@@ -219,9 +218,9 @@ func (a *API) shownLikes(ctx context.Context, c *call, l listing, user likes.Use
 	shown = shown[:l.limit]
 	last := shown[l.limit-1]
 	if l.latest {
-		return shown, cursor.LatestCursor(likes.Edge{Counter: l.counter, User: user}, last), nil
+		return shown, pages.LatestCursor(likes.Edge{Counter: l.counter, User: user}, last), nil
 	}
-	return shown, cursor.LikedByCursor(l.counter, user, last.Edge.Item), nil
+	return shown, pages.LikedByCursor(l.counter, user, last.Edge.Item), nil
 }
 
 // visibleLikes reads one page of a user's likes, and drops the items that the user may not see.

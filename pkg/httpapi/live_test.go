@@ -18,8 +18,8 @@ import (
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	pages "likectl/pkg/listing"
 	"likectl/pkg/store"
+	pages "likectl/pkg/store/listing"
 	"likectl/testcontainers/support/memory"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // openAPI is the OpenAPI 3.1 description of the API. It is not generated from the code. To keep it accurate, tests

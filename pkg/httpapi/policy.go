@@ -5,7 +5,7 @@ import (
 
 	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/profile"
+	"likectl/pkg/store/sqlstore/profile"
 )
 
 // AudiencesOf returns [Config.Likers] for a policy, and for the counters that are open to everyone. If a counter is in

@@ -8,7 +8,7 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
-	pages "likectl/pkg/listing"
+	pages "likectl/pkg/store/listing"
 )
 
 // lastKnown answers memberships while its store is down.

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 	"likectl/pkg/top"
 )
 
@@ -156,7 +156,7 @@ func (q *query) top(types *likes.ItemTypes) (which top.Query, err error) {
 		return which, likes.Errorf(likes.ErrInvalid, "topic: empty; leave it out to list all topics")
 	}
 	which.Owner, which.Topic = likes.UserID(owner), topic
-	return which, bulk.CheckItemTopic(topic)
+	return which, store.CheckItemTopic(topic)
 }
 
 // counterOrScore parses the counter parameter, which may name any counter, or a score.

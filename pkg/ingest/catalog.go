@@ -8,13 +8,13 @@ import (
 
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // catalogRow is an item, a block or a follow. Until the row is written, Row holds temporary numbers (handles) in
 // place of text ids.
 type catalogRow struct {
-	bulk.CatalogRow
+	store.CatalogRow
 	item, user, target string // the text ids
 }
 
@@ -29,14 +29,14 @@ func (r *Reader) catalogRow() (row catalogRow, err error) {
 		row.Item.Type, itemErr = r.itemType(r.fields[itemType])
 	}
 	switch r.config.Table {
-	case bulk.ItemsTable, bulk.Topics:
+	case store.ItemsTable, store.Topics:
 		row.User, row.user, userErr = optionalID[likes.UserID](r, ownerID)
 		restErr = r.itemSettings(&row.CatalogRow)
-	case bulk.BlocksTable:
+	case store.BlocksTable:
 		row.User, row.user, userErr = optionalID[likes.UserID](r, blockerID)
 		row.Target, row.target, targetErr = optionalID[likes.UserID](r, blockedID)
 		row.Remove, restErr = r.removes()
-	case bulk.FollowsTable:
+	case store.FollowsTable:
 		row.User, row.user, userErr = optionalID[likes.UserID](r, followerID)
 		row.Target, row.target, targetErr = optionalID[likes.UserID](r, followeeID)
 		row.Remove, restErr = r.removes()
@@ -77,7 +77,7 @@ func optionalID[T ~int64](r *Reader, f field) (T, string, error) {
 	return T(id), r.texts[f.kind()], nil
 }
 
-func (r *Reader) itemSettings(row *bulk.CatalogRow) error {
+func (r *Reader) itemSettings(row *store.CatalogRow) error {
 	level, levelErr := r.choice(itemVisibility, "public", "followers", "private")
 	state, stateErr := r.choice(itemState, "live", "hidden", "deleted")
 	counts, countsErr := r.choice(itemCounts, "shown", "hidden")

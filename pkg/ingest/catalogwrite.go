@@ -8,14 +8,14 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // catalogBatch collects items, blocks or follows for the next write. These rows have no timestamps, so the row that
 // is written last wins. Batches that may have a key in common are therefore written in input order. Meanwhile the
 // next ones are read, and their text ids are resolved.
 type catalogBatch struct {
-	writer  bulk.CatalogWriter
+	writer  store.CatalogWriter
 	size    partSize
 	rows    []catalogRow
 	line    int64           // the lowest line of these rows and all later ones
@@ -35,9 +35,9 @@ func (w *catalogWrite) wait() error {
 }
 
 // precede waits for w unless the later batch has none of its items. It returns w's error if w has ended.
-func (w *catalogWrite) precede(later bulk.CatalogBatch) error {
+func (w *catalogWrite) precede(later store.CatalogBatch) error {
 	<-w.resolved
-	if w.items == nil || slices.ContainsFunc(later.Rows, func(r bulk.CatalogRow) bool { return w.items[r.Item] }) {
+	if w.items == nil || slices.ContainsFunc(later.Rows, func(r store.CatalogRow) bool { return w.items[r.Item] }) {
 		return w.wait()
 	}
 	select {
@@ -49,7 +49,7 @@ func (w *catalogWrite) precede(later bulk.CatalogBatch) error {
 }
 
 // SetCatalogWith sets the writer that stores imported items, blocks and follows. Call it before Run.
-func (i *Import) SetCatalogWith(w bulk.CatalogWriter) { i.catalog.writer = w }
+func (i *Import) SetCatalogWith(w store.CatalogWriter) { i.catalog.writer = w }
 
 func (i *Import) addCatalogRow(ctx context.Context) error {
 	if i.sortsItem() {
@@ -90,7 +90,7 @@ func (i *Import) flushCatalog(ctx context.Context, unfinished int) (err error) {
 func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*catalogWrite, rows []catalogRow, line int64) error {
 	b, err := i.resolveCatalog(ctx, rows)
 	// The first batch goes alone, so that an import which is refused changes nothing.
-	if err == nil && i.config.ConcurrentItems && b.Table == bulk.ItemsTable && len(earlier) > 0 {
+	if err == nil && i.config.ConcurrentItems && b.Table == store.ItemsTable && len(earlier) > 0 {
 		w.items = make(map[likes.Item]bool, len(rows))
 		for _, r := range b.Rows {
 			w.items[r.Item] = true
@@ -123,17 +123,17 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 	i.sum.Merged += result.Merged
 	i.sum.NotWidened += result.NotWidened
 	i.sum.Erased += result.Erased
-	if i.reader.config.Table != bulk.ItemsTable { // an item is still stored if its owner is erased, only without the owner
+	if i.reader.config.Table != store.ItemsTable { // an item is still stored if its owner is erased, only without the owner
 		i.sum.Superseded = i.sum.Erased
 	}
 	i.sum.Unchanged = i.Done() - i.sum.Changed - i.sum.Superseded
 	return nil
 }
 
-func (i *Import) storeCatalog(ctx context.Context, b bulk.CatalogBatch) (Summary, error) {
+func (i *Import) storeCatalog(ctx context.Context, b store.CatalogBatch) (Summary, error) {
 	var sum Summary
-	err := inParts(ctx, &i.catalog.size, i.config.CallTimeout, b.Rows, func(ctx context.Context, part []bulk.CatalogRow) error {
-		result, err := i.catalog.writer.WriteCatalog(ctx, bulk.CatalogBatch{Table: b.Table, Rows: part, NeverWiden: b.Table == bulk.ItemsTable && !i.config.Widen})
+	err := inParts(ctx, &i.catalog.size, i.config.CallTimeout, b.Rows, func(ctx context.Context, part []store.CatalogRow) error {
+		result, err := i.catalog.writer.WriteCatalog(ctx, store.CatalogBatch{Table: b.Table, Rows: part, NeverWiden: b.Table == store.ItemsTable && !i.config.Widen})
 		if err != nil {
 			return err
 		}
@@ -146,9 +146,9 @@ func (i *Import) storeCatalog(ctx context.Context, b bulk.CatalogBatch) (Summary
 	return sum, err
 }
 
-func (i *Import) resolveCatalog(ctx context.Context, rows []catalogRow) (bulk.CatalogBatch, error) {
+func (i *Import) resolveCatalog(ctx context.Context, rows []catalogRow) (store.CatalogBatch, error) {
 	if i.catalog.writer == nil {
-		return bulk.CatalogBatch{}, likes.Errorf(likes.ErrInvalid, "this import takes no %s", i.reader.config.Table)
+		return store.CatalogBatch{}, likes.Errorf(likes.ErrInvalid, "this import takes no %s", i.reader.config.Table)
 	}
 	var names []ids.Name
 	var handles []*int64
@@ -157,7 +157,7 @@ func (i *Import) resolveCatalog(ctx context.Context, rows []catalogRow) (bulk.Ca
 			names, handles = append(names, ids.Name{Kind: kind, Text: text}), append(handles, handle)
 		}
 	}
-	b := bulk.CatalogBatch{Table: i.reader.config.Table, Rows: make([]bulk.CatalogRow, len(rows))}
+	b := store.CatalogBatch{Table: i.reader.config.Table, Rows: make([]store.CatalogRow, len(rows))}
 	for n, row := range rows {
 		b.Rows[n] = row.CatalogRow
 		add(ids.Items, row.item, (*int64)(&b.Rows[n].Item.ID))

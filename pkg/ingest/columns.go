@@ -15,7 +15,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // Columns says which column of a table holds which field. With the zero value, each field is read from the column
@@ -91,7 +91,7 @@ type schema struct {
 	Columns
 	// usersOnly is true if the input is a list of users. Otherwise, schema.table says what the rows are.
 	usersOnly bool
-	table     bulk.CatalogTable
+	table     store.CatalogTable
 	rules     Rules
 	// itemType is the default item type, or "" if rows must have one.
 	itemType string
@@ -239,7 +239,7 @@ func (s *schema) required(have [numFields]bool) []field {
 		return []field{itemID}
 	case s.tally && !have[counter] && !have[userID]:
 		return []field{itemID, count}
-	case s.table == bulk.BlocksTable && !have[itemID]:
+	case s.table == store.BlocksTable && !have[itemID]:
 		return []field{blockerID, blockedID}
 	default:
 		return tableFields[s.table].required
@@ -290,8 +290,8 @@ func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 }
 
 // tableOf guesses from column names whether the rows are items, blocks or follows.
-func tableOf(names []string) (table bulk.CatalogTable) {
-	typical := map[field]bulk.CatalogTable{ownerID: bulk.ItemsTable, itemVisibility: bulk.ItemsTable, blockedID: bulk.BlocksTable, followerID: bulk.FollowsTable}
+func tableOf(names []string) (table store.CatalogTable) {
+	typical := map[field]store.CatalogTable{ownerID: store.ItemsTable, itemVisibility: store.ItemsTable, blockedID: store.BlocksTable, followerID: store.FollowsTable}
 	for _, name := range names {
 		table = cmp.Or(table, typical[fieldNamed(name)])
 	}

@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
-	"likectl/pkg/store/readahead"
 )
 
 // join merges the sorted source with a scan of the store.
@@ -34,7 +33,7 @@ func (j *join) run(ctx context.Context) error {
 	}
 
 	for _, s := range j.sortedScopes() {
-		err := readahead.ScanEdges(ctx, j.store, s.counter, s.itemType, func(page []likes.Member) error { return j.mergePage(ctx, page) })
+		err := store.ScanEdges(ctx, j.store, s.counter, s.itemType, func(page []likes.Member) error { return j.mergePage(ctx, page) })
 		if err != nil {
 			return err
 		}

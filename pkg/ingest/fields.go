@@ -6,7 +6,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // field identifies the value that an input column holds, such as the user id.
@@ -56,22 +56,22 @@ func (f field) String() string {
 func (f field) isUsed() bool { return f != noField && f < firstWatched }
 
 // tableFields lists the fields of each kind of input. The key "" stands for a table of likes.
-var tableFields = map[bulk.CatalogTable]struct{ all, required []field }{
-	"":                {[]field{userID, itemType, itemID, action, likedAt, counter, count}, []field{userID, itemID}},
-	bulk.ItemsTable:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts, itemTopic, itemLocked}, []field{itemID}},
-	bulk.BlocksTable:  {[]field{blockerID, itemType, itemID, blockedID, action}, []field{blockedID}},
-	bulk.FollowsTable: {[]field{followerID, followeeID, action}, []field{followerID, followeeID}},
+var tableFields = map[store.CatalogTable]struct{ all, required []field }{
+	"":                 {[]field{userID, itemType, itemID, action, likedAt, counter, count}, []field{userID, itemID}},
+	store.ItemsTable:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts, itemTopic, itemLocked}, []field{itemID}},
+	store.BlocksTable:  {[]field{blockerID, itemType, itemID, blockedID, action}, []field{blockedID}},
+	store.FollowsTable: {[]field{followerID, followeeID, action}, []field{followerID, followeeID}},
 }
 
 // ParseTable returns the value of [ReaderConfig.Table] for a name, or ErrInvalid.
-func ParseTable(name string) (bulk.CatalogTable, error) {
+func ParseTable(name string) (store.CatalogTable, error) {
 	if name == "likes" {
 		return "", nil
 	}
-	if _, ok := tableFields[bulk.CatalogTable(name)]; !ok {
+	if _, ok := tableFields[store.CatalogTable(name)]; !ok {
 		return "", likes.Errorf(likes.ErrInvalid, "%q is unknown, want likes, items, blocks or follows", name)
 	}
-	return bulk.CatalogTable(name), nil
+	return store.CatalogTable(name), nil
 }
 
 // fieldNamed returns the field with the given name, or noField.

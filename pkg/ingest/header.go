@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // maxAbove is the maximum number of title lines above the header.
@@ -19,11 +19,11 @@ const maxAbove = 30
 // example returns a header and a value of --columns that suit the kind of input.
 func (s *schema) example() (header, positions string) {
 	switch {
-	case s.table == bulk.ItemsTable:
+	case s.table == store.ItemsTable:
 		return "item_type,item_id,owner_id,visibility", "item_id=1,owner_id=2,visibility=3"
-	case s.table == bulk.BlocksTable:
+	case s.table == store.BlocksTable:
 		return "blocker_id,blocked_id", "blocker_id=1,blocked_id=2"
-	case s.table == bulk.FollowsTable:
+	case s.table == store.FollowsTable:
 		return "follower_id,followee_id", "follower_id=1,followee_id=2"
 	case s.usersOnly:
 		return "user_id", "user_id=1"

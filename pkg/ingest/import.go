@@ -12,8 +12,8 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // ApplyFunc applies up to [likes.MaxApply] replays, as [likes.Service] does.

@@ -7,7 +7,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // itemRun holds consecutive items with text ids, which are sorted before they are written.
@@ -17,7 +17,7 @@ type itemRun struct {
 }
 
 type itemRow struct {
-	bulk.CatalogRow
+	store.CatalogRow
 	line int64
 }
 
@@ -28,7 +28,7 @@ const itemRowBytes = 96
 // the store refuses ends before it has stored a whole run's text ids.
 func (i *Import) sortsItem() bool {
 	reading := &i.reader.config
-	sorted := i.config.Run > 0 && reading.Table == bulk.ItemsTable && reading.Text.Any()
+	sorted := i.config.Run > 0 && reading.Table == store.ItemsTable && reading.Text.Any()
 	return sorted && i.Lines() > int64(i.config.Batch)
 }
 

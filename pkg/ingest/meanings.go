@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // meaning is what an unused column may say about a row, as far as its name tells.
@@ -36,7 +36,7 @@ const (
 // vocabulary has the names for each meaning in one kind of table, and the values that leave a doubt in any column.
 type vocabulary struct{ withdrawn, valid, variant, telling *regexp.Regexp }
 
-var vocabularies = map[bulk.CatalogTable]vocabulary{
+var vocabularies = map[store.CatalogTable]vocabulary{
 	"": {
 		withdrawn: regexp.MustCompile(`(` + removedWords + `|^(is)?del|unliked|unfavou?rited|retracted|undone|withdrawn|disliked?|downvoted?|^(is)?down)` + nameSuffix),
 		valid:     regexp.MustCompile(namePrefix + `(active|enabled|valid|liked?|favou?rited?|up|upvoted?|positive)(flag|flg|yn)?$`),
@@ -44,19 +44,19 @@ var vocabularies = map[bulk.CatalogTable]vocabulary{
 			`(vote|reaction|like)?(vote|value|score|rate|rating|stars|direction|dir|weight|scope|flag|reaction|emoji|emote|sentiment|event|verb|likes|votes|claps)(name|code)?$`),
 		telling: regexp.MustCompile(`^(` + removedWords + `|(un|dis)liked?|(thumbs?|vote)?down|downvoted?|unfavou?rited?)$`),
 	},
-	bulk.ItemsTable: {
+	store.ItemsTable: {
 		withdrawn: regexp.MustCompile(`(` + removedWords + `|private|hidden|secret|protected|draft|unlisted|restricted|password|only|onlyme|` + hideCounts + `)` + nameSuffix),
 		valid:     regexp.MustCompile(namePrefix + `(public|visible|published|approved|active|enabled|live)` + nameSuffix),
 		variant:   regexp.MustCompile(`^(post|item|publish|publication|moderation)?` + stateWords + `|visibility|privacy|audience|^access(level)?$|^scope$`),
 		telling:   regexp.MustCompile(`^(` + removedWords + `|private(message)?|direct|friends|followers|onlyme|hidden|secret|draft|unlisted)$`),
 	},
-	bulk.BlocksTable: {
+	store.BlocksTable: {
 		withdrawn: regexp.MustCompile(`(` + removedWords + `|unblocked)` + nameSuffix),
 		valid:     regexp.MustCompile(namePrefix + `active` + nameSuffix),
 		variant:   regexp.MustCompile(stateWords + `|(type|kind)(id)?$`),
 		telling:   regexp.MustCompile(`^(` + removedWords + `|unblock(ed)?)$`),
 	},
-	bulk.FollowsTable: {
+	store.FollowsTable: {
 		withdrawn: regexp.MustCompile(`(` + removedWords + `|pending|rejected|unfollowed)` + nameSuffix + `|^(is)?(blocked|requested)$`),
 		valid:     regexp.MustCompile(namePrefix + `(active|accepted|approved|confirmed)` + nameSuffix),
 		variant:   regexp.MustCompile(stateWords + `|(type|kind)(id)?$`),
@@ -75,7 +75,7 @@ var (
 )
 
 // meaningOf returns what a column of that name may say about the rows of a table.
-func meaningOf(table bulk.CatalogTable, name string) meaning {
+func meaningOf(table store.CatalogTable, name string) meaning {
 	name, _, _ = strings.Cut(fold(name), ".$") // MongoDB's wrappers
 	words := vocabularies[table]
 	switch {

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // This file handles JSON in which a row is not a flat object.
@@ -50,7 +50,7 @@ func (o *objects) unwrap(f field, path string) ([]byte, error) {
 
 // errList returns the error for a row that has an array where a single value is expected.
 func (t *jsonTable) errList() error {
-	if f := t.schema.fieldOf(t.list, 0); t.schema.table == bulk.ItemsTable && f != itemID && f < firstFilter {
+	if f := t.schema.fieldOf(t.list, 0); t.schema.table == store.ItemsTable && f != itemID && f < firstFilter {
 		return fmt.Errorf("%s is a list, but an item has one %v; keep only one entry", t.list, f)
 	}
 	if t.schema.table == "" && !t.seen[userID] {

@@ -14,7 +14,6 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/testcontainers/support/memory"
 )
@@ -57,14 +56,14 @@ func (s *slowStore) setTotals(_ context.Context, totals []store.StartingTotal) (
 	return slices.Repeat([]bool{true}, len(totals)), nil
 }
 
-func (s *slowStore) WriteCatalog(_ context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+func (s *slowStore) WriteCatalog(_ context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	if err := s.work(len(b.Rows)); err != nil {
-		return bulk.CatalogResult{}, err
+		return store.CatalogResult{}, err
 	}
 	for _, row := range b.Rows {
 		s.items = append(s.items, row.Item.ID)
 	}
-	return bulk.CatalogResult{Changed: len(b.Rows)}, nil
+	return store.CatalogResult{Changed: len(b.Rows)}, nil
 }
 
 // slowKeys gives each text id the number that it spells.
@@ -106,10 +105,10 @@ func TestASlowStoreGetsSmallerBatches(t *testing.T) {
 
 func TestASlowStoreGetsSmallerBatchesOfItemsTotalsAndTextIDs(t *testing.T) {
 	for name, input := range map[string]struct {
-		table       bulk.CatalogTable
+		table       store.CatalogTable
 		header, end string
 	}{
-		"items":  {bulk.ItemsTable, "item_id,visibility\n", ",private\n"},
+		"items":  {store.ItemsTable, "item_id,visibility\n", ",private\n"},
 		"totals": {"", "item_id,counter,count\n", ",views,5\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 	"likectl/testcontainers/support/bubbletest"
 )
 
@@ -28,18 +28,18 @@ func (c *slowCatalog) Keys(_ context.Context, names []ids.Name, _ ids.Mode) ([]i
 	return []int64{n}, err
 }
 
-func (c *slowCatalog) WriteCatalog(_ context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+func (c *slowCatalog) WriteCatalog(_ context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	if b.Rows[0].Item.ID == 5 {
-		return bulk.CatalogResult{}, likes.ErrInvalid
+		return store.CatalogResult{}, likes.ErrInvalid
 	}
 	c.written = append(c.written, b.Rows[0].Item.ID)
-	return bulk.CatalogResult{Changed: 1}, nil
+	return store.CatalogResult{Changed: 1}, nil
 }
 
 func TestItemsAreResolvedAheadButWrittenInOrderUntilOneFails(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		c, run, catalog, began := config(), DefaultConfig(), &slowCatalog{}, time.Now()
-		c.Table, c.ItemType, c.Text.Items, run.Batch = bulk.ItemsTable, "post", true, 1
+		c.Table, c.ItemType, c.Text.Items, run.Batch = store.ItemsTable, "post", true, 1
 		text := "item_id,visibility\n" + strings.ReplaceAll("9 8 7 6 5 4 3 2 1 ", " ", ",private\n")
 		r, err := openReader(strings.NewReader(text), c, testFilterBits)
 		require.NoError(t, err)
@@ -61,15 +61,15 @@ type timedCatalog struct {
 	owners map[likes.ItemID]likes.UserID
 }
 
-func (c *timedCatalog) WriteCatalog(_ context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+func (c *timedCatalog) WriteCatalog(_ context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	r := b.Rows[0]
 	if time.Sleep(time.Duration(r.User) * time.Second); r.Item.ID == 5 {
-		return bulk.CatalogResult{}, likes.ErrInvalid
+		return store.CatalogResult{}, likes.ErrInvalid
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.owners[r.Item.ID] = r.User
-	return bulk.CatalogResult{Changed: 1}, nil
+	return store.CatalogResult{Changed: 1}, nil
 }
 
 func TestConcurrentItems(t *testing.T) {
@@ -88,7 +88,7 @@ func TestConcurrentItems(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubbletest.Run(t, func(t *testing.T) {
 				c, run, catalog, began := config(), DefaultConfig(), &timedCatalog{owners: owners{}}, time.Now()
-				c.Table, c.ItemType, run.Batch, run.ConcurrentItems = bulk.ItemsTable, "post", 1, true
+				c.Table, c.ItemType, run.Batch, run.ConcurrentItems = store.ItemsTable, "post", 1, true
 				text := "item_id,owner_id,visibility\n" + strings.ReplaceAll(want.rows+" ", " ", ",private\n")
 				r, err := openReader(strings.NewReader(text), c, testFilterBits)
 				require.NoError(t, err)

@@ -13,7 +13,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
 )
 
 // ReaderConfig says how an input is read.
@@ -37,7 +36,7 @@ type ReaderConfig struct {
 	// Text says which ids are text; see [Import.SetKeysWith].
 	Text ids.Text
 	// Table is set if the rows are items, blocks or follows. Only an [Import] can use such rows.
-	Table bulk.CatalogTable
+	Table store.CatalogTable
 	// Rules filters the rows and translates their values. It may be nil.
 	Rules *Rules
 	// Groups are the exclusive groups of counters, in which the later of two rows wins.
@@ -259,7 +258,7 @@ func (r *Reader) read() (m likes.Mutation, err error) {
 		return m, err
 	}
 	if r.config.Table != "" {
-		if r.row, err = r.catalogRow(); err == nil && r.config.Table == bulk.ItemsTable {
+		if r.row, err = r.catalogRow(); err == nil && r.config.Table == store.ItemsTable {
 			r.observeItem()
 			r.observeTopic()
 		}

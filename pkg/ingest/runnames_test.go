@@ -15,7 +15,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // textStore records the calls of an import with text ids.
@@ -27,7 +27,7 @@ type textStore struct {
 	mu      sync.Mutex
 	created []int64
 	texts   map[int64]string
-	batches [][]bulk.CatalogRow
+	batches [][]store.CatalogRow
 	edges   []likes.Edge
 }
 
@@ -64,8 +64,8 @@ func (s *textStore) Keys(_ context.Context, names []ids.Name, mode ids.Mode) ([]
 	})
 }
 
-func (s *textStore) WriteCatalog(_ context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
-	return bulk.CatalogResult{Changed: len(b.Rows)}, s.write(func() { s.batches = append(s.batches, b.Rows) })
+func (s *textStore) WriteCatalog(_ context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
+	return store.CatalogResult{Changed: len(b.Rows)}, s.write(func() { s.batches = append(s.batches, b.Rows) })
 }
 
 func (s *textStore) apply(_ context.Context, ms []likes.Mutation) []likes.Result {
@@ -98,9 +98,9 @@ const (
 )
 
 // newImport returns an import of random likes or items, and their keys in input order.
-func (s *textStore) newImport(t *testing.T, table bulk.CatalogTable, rows, items, lanes int) (*Import, []pair) {
+func (s *textStore) newImport(t *testing.T, table store.CatalogTable, rows, items, lanes int) (*Import, []pair) {
 	text, rest := "item_id,user_id\n", ""
-	if table == bulk.ItemsTable {
+	if table == store.ItemsTable {
 		text, rest = "item_id,owner_id,visibility\n", ",private"
 	}
 	random := rand.New(rand.NewPCG(1, 2))
@@ -151,7 +151,7 @@ func TestARunStoresEachTextIDOnceAndNearItsNeighbors(t *testing.T) {
 func TestABatchOfItemsCoversFewOwnersAndFewItems(t *testing.T) {
 	const rows = 101 * textBatch
 	s := &textStore{}
-	work, _ := s.newImport(t, bulk.ItemsTable, rows, rows, 1)
+	work, _ := s.newImport(t, store.ItemsTable, rows, rows, 1)
 	_, err := work.Run(t.Context())
 	require.NoError(t, err)
 	// In input order, a batch would touch 13 pages of each index.
@@ -177,7 +177,7 @@ func usersByItem(rows []pair) map[int64][]int64 {
 
 func TestRunsKeepTheOrderOfAnItemsRows(t *testing.T) {
 	s := &textStore{}
-	work, want := s.newImport(t, bulk.ItemsTable, 1000, 30, 4)
+	work, want := s.newImport(t, store.ItemsTable, 1000, 30, 4)
 	work.runBytes = 60_000
 	_, err := work.Run(t.Context())
 	require.NoError(t, err)
@@ -187,7 +187,7 @@ func TestRunsKeepTheOrderOfAnItemsRows(t *testing.T) {
 }
 
 func TestAnUnfinishedRunWithTextIDsNamesALineThatIsStored(t *testing.T) {
-	for _, table := range []bulk.CatalogTable{"", bulk.ItemsTable} {
+	for _, table := range []store.CatalogTable{"", store.ItemsTable} {
 		for _, cause := range []error{likes.ErrFenced, context.Canceled} {
 			for failAt := 1; failAt <= 20; failAt++ {
 				ctx, cancel := context.WithCancel(t.Context())

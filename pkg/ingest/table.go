@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // Format is the form of an input file.
@@ -134,7 +134,7 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 	if err != nil {
 		return nil, err
 	}
-	if s.table == bulk.ItemsTable {
+	if s.table == store.ItemsTable {
 		buf = bufio.NewReaderSize(buf, maxItemRow)
 	}
 	if err := checkNotDump(buf); err != nil {

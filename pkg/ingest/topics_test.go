@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 func TestAParquetListIsNotCutToItsLastValue(t *testing.T) {
@@ -16,7 +16,7 @@ func TestAParquetListIsNotCutToItsLastValue(t *testing.T) {
 		Others []string `parquet:"others"`
 	}
 	c := config()
-	c.Table, c.ItemType = bulk.ItemsTable, "post"
+	c.Table, c.ItemType = store.ItemsTable, "post"
 	r, err := OpenReader(strings.NewReader(parquetFile(t, row{1, []string{"go", "sql"}, nil}, row{2, []string{"go"}, []string{"a", "b"}})), c)
 	require.NoError(t, err)
 	_, err = r.Next()

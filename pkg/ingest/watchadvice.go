@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // The advice names the values that let a row count or an item be seen, so that a value which has not shown yet is on the
@@ -33,7 +33,7 @@ func (s *schema) advice(w *watched, value []byte) string {
 	name := fold(w.name)
 	var advice string
 	switch {
-	case s.table == bulk.ItemsTable:
+	case s.table == store.ItemsTable:
 		advice = s.itemAdvice(w, value)
 	case s.table != "", w.meaning == withdrawn:
 		advice = where

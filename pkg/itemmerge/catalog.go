@@ -8,31 +8,30 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // WriteCatalog writes a batch to w, but keeps merged items deleted and replaces merged users by their targets. A loaded
 // file often predates a merge, and a revived item would show tallies that its target counts too.
 // Only Catalog and Records are needed.
-func (s Stores) WriteCatalog(ctx context.Context, w bulk.CatalogWriter, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+func (s Stores) WriteCatalog(ctx context.Context, w store.CatalogWriter, b store.CatalogBatch) (store.CatalogResult, error) {
 	b.Rows = slices.Clone(b.Rows)
 	if err := s.replaceUsers(ctx, b); err != nil {
-		return bulk.CatalogResult{}, err
+		return store.CatalogResult{}, err
 	}
-	if b.Table == bulk.ItemsTable {
-		deletions := slices.DeleteFunc(slices.Clone(b.Rows), func(r bulk.CatalogRow) bool { return r.State != visibility.Deleted })
-		if err := s.endRestored(ctx, tables.Map(deletions, func(r bulk.CatalogRow) likes.Item { return r.Item })...); err != nil {
-			return bulk.CatalogResult{}, err
+	if b.Table == store.ItemsTable {
+		deletions := slices.DeleteFunc(slices.Clone(b.Rows), func(r store.CatalogRow) bool { return r.State != visibility.Deleted })
+		if err := s.endRestored(ctx, tables.Map(deletions, func(r store.CatalogRow) likes.Item { return r.Item })...); err != nil {
+			return store.CatalogResult{}, err
 		}
 	}
-	revives := func(r bulk.CatalogRow) bool { return r.State == visibility.Live || r.State == visibility.Hidden }
-	if b.Table != bulk.ItemsTable || !slices.ContainsFunc(b.Rows, revives) {
+	revives := func(r store.CatalogRow) bool { return r.State == visibility.Live || r.State == visibility.Hidden }
+	if b.Table != store.ItemsTable || !slices.ContainsFunc(b.Rows, revives) {
 		return w.WriteCatalog(ctx, b)
 	}
-	paths, err := s.Merged(ctx, tables.Map(b.Rows, func(r bulk.CatalogRow) likes.Item { return r.Item }))
+	paths, err := s.Merged(ctx, tables.Map(b.Rows, func(r store.CatalogRow) likes.Item { return r.Item }))
 	if err != nil {
-		return bulk.CatalogResult{}, err
+		return store.CatalogResult{}, err
 	}
 	var merged []int
 	for i, r := range b.Rows {
@@ -84,7 +83,7 @@ func (s Stores) endRestored(ctx context.Context, items ...likes.Item) error {
 }
 
 // replaceUsers leaves a row alone if a user would then block or follow themselves, so that the store skips it.
-func (s Stores) replaceUsers(ctx context.Context, b bulk.CatalogBatch) error {
+func (s Stores) replaceUsers(ctx context.Context, b store.CatalogBatch) error {
 	targets, err := s.MergedUsers(ctx, b.Users())
 	for i, r := range b.Rows {
 		if r.User, r.Target = cmp.Or(targets[r.User], r.User), cmp.Or(targets[r.Target], r.Target); r.User != r.Target {

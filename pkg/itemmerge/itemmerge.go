@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Request says what to merge.

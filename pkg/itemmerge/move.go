@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // ForwardTotals finds the imported totals that belong to merged items, and adds them to the targets of those merges.

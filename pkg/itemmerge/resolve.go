@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // The methods in this file, and [Stores.Merged], resolve merged ids for every writer. They need only Catalog and

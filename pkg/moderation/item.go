@@ -8,9 +8,9 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/listing"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/pkg/top"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/moderation"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/feedtest"
 	"likectl/testcontainers/support/longtest"
 )

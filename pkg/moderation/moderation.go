@@ -8,8 +8,8 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
 	"likectl/pkg/store"
+	"likectl/pkg/store/listing"
 	"likectl/pkg/top"
 )
 

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Retraction selects the reactions that are taken back.

@@ -6,7 +6,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // User is the stored state of a user. Its Findings compare the counts that the recent reactions belong to.

@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/readahead"
 )
 
 // step is one pass of a full scan. Checkpoints store its number.
@@ -146,11 +145,11 @@ func (w *Walk) readsAhead() bool {
 	return len(w.config.Keys) == 0 && w.config.PerSecond >= DefaultPerSecond
 }
 
-func (f *fullScan) readAhead(ctx context.Context, db any) readahead.EdgeScan {
+func (f *fullScan) readAhead(ctx context.Context, db any) store.EdgeScan {
 	if !f.readsAhead() {
 		return nil
 	}
-	return readahead.BeginScan(ctx, db, 0)
+	return store.BeginScan(ctx, db, 0)
 }
 
 func (f *fullScan) compareCounters(ctx context.Context) error {

@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/readahead"
 )
 
 // Vote is a user's state for one counter of an exclusive group, such as upvotes and downvotes. A user may set only
@@ -124,7 +123,7 @@ func (c Conflicts) eachConflict(ctx context.Context, group []likes.Counter, item
 		if !c.readAhead {
 			continue
 		}
-		if ahead := readahead.BeginScan(ctx, c.Walker, counter); ahead != nil {
+		if ahead := store.BeginScan(ctx, c.Walker, counter); ahead != nil {
 			defer ahead.Close()
 			scans[i].walk = ahead.WalkEdges
 		}

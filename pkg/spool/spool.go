@@ -31,9 +31,9 @@ import (
 	"likectl/pkg/base/batch"
 	"likectl/pkg/base/fileio/atomicfile"
 	"likectl/pkg/base/lifecycle"
-	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlite"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
+	"likectl/pkg/store/datadir"
 	"likectl/testcontainers/support/childtest"
 	"likectl/testcontainers/support/memory"
 )

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 )
 
 // state is an in-memory summary of the entries.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // generationShift is the bit position at which a counter's version is split in two. This applies only to counters whose

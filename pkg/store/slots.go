@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // SlotState determines which writes a slot's items accept.

@@ -6,8 +6,8 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // bucket identifies the likes that an item received in one minute.

@@ -11,7 +11,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/top"
 	containers "likectl/testcontainers"
@@ -46,10 +45,10 @@ func rowsRead(t *testing.T, items int) int {
 	t.Run("fill", func(t *testing.T) {
 		r := feedtest.Postgres(t, dsn)
 		var ms []likes.Mutation
-		var rows []bulk.CatalogRow
+		var rows []store.CatalogRow
 		for n := range items {
 			like, group := feedtest.Write(likes.Set, 1, n+1, time.Now()), 1+n%(items/20)
-			ms, rows = append(ms, like), append(rows, bulk.CatalogRow{Item: like.Edge.Item, User: likes.UserID(group), Topic: new(strconv.Itoa(group))})
+			ms, rows = append(ms, like), append(rows, store.CatalogRow{Item: like.Edge.Item, User: likes.UserID(group), Topic: new(strconv.Itoa(group))})
 		}
 		r.Replay(ms...)
 		register(r, rows)
@@ -80,9 +79,9 @@ func rowsRead(t *testing.T, items int) int {
 func TestARememberedListEndsWithItsOwner(t *testing.T) {
 	t.Parallel()
 	r, like := feedtest.SQLite(t), feedtest.Write(likes.Set, 1, 1, time.Now())
-	rows := make([]bulk.CatalogRow, 600)
+	rows := make([]store.CatalogRow, 600)
 	for n := range rows {
-		rows[n] = bulk.CatalogRow{Item: likes.Item{Type: 1, ID: likes.ItemID(n + 1)}, User: 7}
+		rows[n] = store.CatalogRow{Item: likes.Item{Type: 1, ID: likes.ItemID(n + 1)}, User: 7}
 	}
 	r.Replay(like)
 	register(r, rows)

@@ -6,7 +6,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // The list of an owner or a topic is computed from its items when it is read. Stored lists would multiply the worker's

@@ -6,8 +6,8 @@ import (
 
 	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // refillAfter is the wait before a fill that was refused is tried again.

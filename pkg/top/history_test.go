@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/pkg/top"
 	"likectl/testcontainers/support/feedtest"
 )

@@ -9,9 +9,9 @@ import (
 
 	"likectl/pkg/base/pace"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // A list whose leaders may be incomplete is rebuilt between the worker's steps. Meanwhile the old leaders stay current

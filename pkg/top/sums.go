@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // The worker copies its sums to a table, so that any instance can rank the items of an owner or a topic. A row has the

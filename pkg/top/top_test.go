@@ -19,9 +19,8 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/pkg/top"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/bubbletest"
@@ -48,9 +47,9 @@ func listsOf(r feedtest.Rig) *top.Lists {
 	return lists
 }
 
-func register(r feedtest.Rig, items []bulk.CatalogRow) {
+func register(r feedtest.Rig, items []store.CatalogRow) {
 	for rows := range slices.Chunk(items, likes.MaxApply) {
-		result, err := r.DB.WriteCatalog(r.T.Context(), bulk.CatalogBatch{Table: bulk.ItemsTable, Rows: rows})
+		result, err := r.DB.WriteCatalog(r.T.Context(), store.CatalogBatch{Table: store.ItemsTable, Rows: rows})
 		require.NoError(r.T, err)
 		require.Len(r.T, rows, result.Changed)
 	}
@@ -183,9 +182,9 @@ func TestListsEqualARecount(t *testing.T) {
 		events := longtest.Pick(8000, 1_000_000)
 		h := &history{r, rand.New(rand.NewPCG(longtest.Seed(), 0)), events / 100, time.Now(), map[likes.Edge]likes.Mutation{}, map[likes.UserID]bool{}}
 		h.generate(events / 2) // before the lists are enabled
-		var items []bulk.CatalogRow
+		var items []store.CatalogRow
 		for id := likes.ItemID(10 * h.users); id > 0; id-- {
-			items = append(items, bulk.CatalogRow{Item: likes.Item{Type: 1, ID: id}, User: ownerOf(id), Topic: new(topicOf(id))})
+			items = append(items, store.CatalogRow{Item: likes.Item{Type: 1, ID: id}, User: ownerOf(id), Topic: new(topicOf(id))})
 		}
 		register(r, items)
 

@@ -7,8 +7,8 @@ import (
 
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/changes"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const checkUnusedEvery = 10 * time.Minute

@@ -3,7 +3,7 @@
 //
 //	Apply → validate → lane by item → batch → fold → Store → results
 //
-// Mutations are batched (pkg/base/batch) and reduced to one write per edge or event (pkg/fold). New operations from
+// Mutations are batched (pkg/base/batch) and reduced to one write per edge or event (pkg/store/fold). New operations from
 // clients, replays, and events such as views are batched separately. They follow different rules (see
 // likes.Register), and a bulk import must not delay users.
 //

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // lanes assigns mutations to write queues (lanes) by item. Transactions of the same process thus do not contend

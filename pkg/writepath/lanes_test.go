@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/base/batch"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -9,10 +9,10 @@ import (
 	"likectl/pkg/base/admission"
 	"likectl/pkg/base/batch"
 	"likectl/pkg/base/clock"
-	"likectl/pkg/fold"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/fold"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // Config holds the limits of the three batchers, and the event retention.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/pages"
+	"likectl/pkg/store"
 )
 
 // Feed returns a reader for one request. When it reads counts, the same statement also reads the user's edges to the
@@ -18,7 +18,7 @@ type feed struct {
 	*Service
 	user  likes.UserID
 	items []likes.Item
-	edges []pages.PageEdge
+	edges []store.PageEdge
 	read  bool
 }
 
@@ -26,7 +26,7 @@ func (f *feed) PageCounts(ctx context.Context, counters []likes.Counter, items [
 	if !f.indexedByItem(ctx) {
 		f.Service.PageCounts(ctx, counters, items, seen, out)
 	} else if likes.ValidCountsPage(counters, items, out) {
-		f.edges, f.read = f.countsByItem(ctx, counters, pages.PageQuery{CountsOf: items, User: f.user, EdgesOf: f.items}, out)
+		f.edges, f.read = f.countsByItem(ctx, counters, store.PageQuery{CountsOf: items, User: f.user, EdgesOf: f.items}, out)
 	}
 }
 
@@ -39,30 +39,30 @@ func (f *feed) PageHas(ctx context.Context, counters []likes.Counter, user likes
 }
 
 func (s *Service) indexedByItem(ctx context.Context) bool {
-	db, ok := s.store.(pages.PageReader)
+	db, ok := s.store.(store.PageReader)
 	return ok && db.IndexedByItem(ctx)
 }
 
-func (s *Service) readPage(ctx context.Context, q pages.PageQuery) (pages.PageResult, error) {
-	var out [1]pages.PageResult
+func (s *Service) readPage(ctx context.Context, q store.PageQuery) (store.PageResult, error) {
+	var out [1]store.PageResult
 	if len(q.CountsOf)+len(q.EdgesOf) == 0 {
 		return out[0], nil
 	}
 	if max(len(q.CountsOf), len(q.EdgesOf)) > maxSharedPage {
-		err := s.store.(pages.PageReader).ReadPages(ctx, []*pages.PageQuery{&q}, out[:]) //nolint:forcetypeassert // indexedByItem has checked it
+		err := s.store.(store.PageReader).ReadPages(ctx, []*store.PageQuery{&q}, out[:]) //nolint:forcetypeassert // indexedByItem has checked it
 		return out[0], err
 	}
 	q.CountsOf, q.EdgesOf = slices.Clone(q.CountsOf), slices.Clone(q.EdgesOf) // a shared read can outlast this caller
-	err := s.pages.Read(ctx, []*pages.PageQuery{&q}, out[:])
+	err := s.pages.Read(ctx, []*store.PageQuery{&q}, out[:])
 	return out[0], err
 }
 
 // countsByItem stores the counts of a query in out, and returns its edges.
-func (s *Service) countsByItem(ctx context.Context, counters []likes.Counter, q pages.PageQuery, out []likes.Count) (edges []pages.PageEdge, ok bool) {
+func (s *Service) countsByItem(ctx context.Context, counters []likes.Counter, q store.PageQuery, out []likes.Count) (edges []store.PageEdge, ok bool) {
 	zero := likes.Count{AsOf: s.clock.Time(), Source: likes.FromStore}
 	page, err := s.readPage(ctx, q)
 	if err != nil {
-		zero, page = likes.Count{Err: err}, pages.PageResult{}
+		zero, page = likes.Count{Err: err}, store.PageResult{}
 	}
 	for i := range out {
 		out[i] = zero
@@ -79,7 +79,7 @@ func (s *Service) countsByItem(ctx context.Context, counters []likes.Counter, q 
 	return page.Edges, err == nil
 }
 
-func fillMemberships(out []likes.Membership, counters []likes.Counter, edges []pages.PageEdge, err error) {
+func fillMemberships(out []likes.Membership, counters []likes.Counter, edges []store.PageEdge, err error) {
 	for i := range out {
 		out[i] = likes.Membership{Err: err}
 	}

@@ -15,7 +15,6 @@ import (
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/pages"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/version"
 	containers "likectl/testcontainers"
@@ -31,7 +30,7 @@ type meteredStore struct {
 
 func (s *meteredStore) IndexedByItem(context.Context) bool { return s.indexed }
 
-func (s *meteredStore) ReadPages(ctx context.Context, queries []*pages.PageQuery, out []pages.PageResult) error {
+func (s *meteredStore) ReadPages(ctx context.Context, queries []*store.PageQuery, out []store.PageResult) error {
 	s.statements.Add(1)
 	return s.Store.ReadPages(ctx, queries, out)
 }

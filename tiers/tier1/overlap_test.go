@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/pages"
+	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	containers "likectl/testcontainers"
@@ -32,19 +32,19 @@ const batchWait, batchSize = 50 * time.Millisecond, 64
 type slowStore struct {
 	*sqlite.Store
 	spares     coalesce.Spares
-	delay      func(first *pages.PageQuery) time.Duration
+	delay      func(first *store.PageQuery) time.Duration
 	statements atomic.Int64
 }
 
 func (s *slowStore) SpareReads() coalesce.Spares { return s.spares }
 
-func (s *slowStore) ReadPages(ctx context.Context, queries []*pages.PageQuery, out []pages.PageResult) error {
+func (s *slowStore) ReadPages(ctx context.Context, queries []*store.PageQuery, out []store.PageResult) error {
 	s.statements.Add(1)
 	return errors.Join(retry.Sleep(ctx, s.delay(queries[0])), s.Store.ReadPages(ctx, queries, out))
 }
 
 // onSlowStore runs a test in virtual time. Its service runs one statement at a time, apart from the spares.
-func onSlowStore(t *testing.T, delay func(*pages.PageQuery) time.Duration, test func(*testing.T, *slowStore, *tier1.Service)) {
+func onSlowStore(t *testing.T, delay func(*store.PageQuery) time.Duration, test func(*testing.T, *slowStore, *tier1.Service)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	bubbletest.Run(t, func(t *testing.T) {
@@ -77,7 +77,7 @@ func sendFeeds(t *testing.T, s *tier1.Service, n int, gap time.Duration) (await 
 }
 
 func TestAHeldFeedDoesNotDelayAnotherUser(t *testing.T) {
-	holdFirstUser := func(q *pages.PageQuery) time.Duration {
+	holdFirstUser := func(q *store.PageQuery) time.Duration {
 		if q.User == 1 {
 			return time.Second
 		}
@@ -102,7 +102,7 @@ func TestASlowDatabaseGetsFewStatements(t *testing.T) {
 		"saturated": {20 * time.Millisecond, atOnce * (1 + int64(feeds*gap/(20*time.Millisecond)))},
 		"stalled":   {2 * time.Second, atOnce + 1 + int64(feeds*gap/batchWait)},
 	} {
-		onSlowStore(t, func(*pages.PageQuery) time.Duration { return c.delay }, func(t *testing.T, db *slowStore, s *tier1.Service) {
+		onSlowStore(t, func(*store.PageQuery) time.Duration { return c.delay }, func(t *testing.T, db *slowStore, s *tier1.Service) {
 			sendFeeds(t, s, feeds, gap)()
 			require.LessOrEqual(t, db.statements.Load(), c.most, name)
 		})

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/longtest"

@@ -4,9 +4,8 @@ import (
 	"context"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
 	"likectl/pkg/store"
-	"likectl/pkg/store/pages"
+	"likectl/pkg/store/listing"
 )
 
 // Reads go to the primary, so they include every acknowledged write. Version
@@ -26,7 +25,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 	}
 	wholeItems := len(counters) > 1 || s.inMemory
 	if wholeItems && s.indexedByItem(ctx) {
-		s.countsByItem(ctx, counters, pages.PageQuery{CountsOf: items}, out)
+		s.countsByItem(ctx, counters, store.PageQuery{CountsOf: items}, out)
 		return
 	}
 	// Read the clock first, so that the snapshot is at least as new as asOf.
@@ -57,7 +56,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		return
 	}
 	if s.indexedByItem(ctx) {
-		page, err := s.readPage(ctx, pages.PageQuery{User: user, EdgesOf: items})
+		page, err := s.readPage(ctx, store.PageQuery{User: user, EdgesOf: items})
 		fillMemberships(out, counters, page.Edges, err)
 		return
 	}

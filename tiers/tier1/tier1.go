@@ -5,7 +5,6 @@ import (
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/pages"
 	"likectl/pkg/writepath"
 )
 
@@ -23,7 +22,7 @@ type Service struct {
 	contract  likes.Contract
 	counts    *coalesce.Reader[itemKey, []store.CountRow]
 	registers *coalesce.Reader[*[]likes.Edge, []likes.Register]
-	pages     *coalesce.Reader[*pages.PageQuery, pages.PageResult]
+	pages     *coalesce.Reader[*store.PageQuery, store.PageResult]
 	// inMemory means that the store answers most pages without a statement.
 	inMemory bool
 }
@@ -37,7 +36,7 @@ func Start(db Store, clk *clock.Clock, contract likes.Contract, cfg writepath.Co
 		return nil, err
 	}
 	s := &Service{Path: path, store: db, clock: clk, contract: contract, counts: sharedCounts(db), registers: sharedRegisters(db)}
-	if byItem, ok := db.(pages.PageReader); ok {
+	if byItem, ok := db.(store.PageReader); ok {
 		s.pages = coalesce.New(concurrentReads(), maxSharedPages, byItem.ReadPages).Overlap(coalesce.SparesOf(db))
 	}
 	if cached, ok := db.(interface{ PagesInMemory() bool }); ok {

@@ -17,7 +17,6 @@ import (
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/pages"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/writepath"
@@ -152,7 +151,7 @@ func onPostgres(breaking bool) tiertest.Harness {
 const driftSQL = `update counters set count = count + $1 where counter = $2 and item_type = $3 and item_id = $4`
 
 type pagesInMemory interface {
-	pages.PageReader
+	store.PageReader
 	PagesInMemory() bool
 }
 

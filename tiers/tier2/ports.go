@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
 	"likectl/pkg/store"
+	"likectl/pkg/store/listing"
 )
 
 // Primary is the source of truth. It must write dirty rows

@@ -5,7 +5,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/repeats"
+	"likectl/pkg/store/fold"
 )
 
 // edgeReader reads the edges of many users at once. See [store.Ledger].
@@ -24,7 +24,7 @@ func (s *Service) keepLikedAt(ctx context.Context, ops []likes.Mutation) error {
 			suspects = append(suspects, m.Edge)
 		}
 	}
-	times, err := repeats.RepeatTimes(ops, suspects, func(edges []likes.Edge, out []store.EdgeAt) error {
+	times, err := fold.RepeatTimes(ops, suspects, func(edges []likes.Edge, out []store.EdgeAt) error {
 		return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.stored.EdgesAt(ctx, "", edges, make([]int, len(edges)), out) })
 	})
 	if err != nil { // hide the error's kind, so that the operations stay in the spool

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
+	"likectl/pkg/store/fold"
 	"likectl/pkg/writepath"
 )
 

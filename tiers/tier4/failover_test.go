@@ -17,10 +17,9 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/recount"
+	"likectl/pkg/store/sharding/slots"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/fleet"
 	"likectl/testcontainers/support/longtest"
@@ -133,7 +132,7 @@ func TestCountsHealAfterAFailover(t *testing.T) {
 	incomplete := func(want int) func() bool {
 		return func() bool { _, got := f.Recounts(); return got == want }
 	}
-	require.NoError(t, recount.EditRecount(ctx, f.database(0), f.cfg.Kafka.Topic, func(s *recount.Recount) { s.Incomplete = true }))
+	require.NoError(t, store.EditRecount(ctx, f.database(0), f.cfg.Kafka.Topic, func(s *store.Recount) { s.Incomplete = true }))
 	require.Eventually(t, incomplete(1), patience, 50*time.Millisecond)
 	f.awaitCountAfter(t, 1, time.Now(), true)
 	require.Empty(t, f.reconcile(t))
@@ -256,7 +255,7 @@ func (d *repairedDatabase) OutdateEdges(ctx context.Context) error {
 	return d.Store.OutdateEdges(ctx)
 }
 
-func (d *repairedDatabase) CorrectCounts(ctx context.Context, all []recount.Correction) ([]store.Key, error) {
+func (d *repairedDatabase) CorrectCounts(ctx context.Context, all []store.Correction) ([]store.Key, error) {
 	d.pauses.Add(1)
 	return d.Store.CorrectCounts(ctx, all)
 }

@@ -26,8 +26,8 @@ import (
 	"likectl/pkg/preload"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/version"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
@@ -83,13 +83,13 @@ type feeds struct {
 
 func countingStores(t *testing.T) func(*tiers.Stores) {
 	return func(s *tiers.Stores) {
-		var all []clusters.Member
+		var all []multidb.Member
 		for i, db := range s.Databases {
 			d := countedDatabase{db.(*postgres.Store)} //nolint:forcetypeassert // as opened
 			s.Databases[i], all = d, append(all, d)
 		}
 		var err error
-		s.All, err = clusters.New(s.Slots, all)
+		s.All, err = multidb.New(s.Slots, all)
 		require.NoError(t, err)
 		node, err := s.Cache.Client().(*driver.ClusterClient).MasterForKey(t.Context(), "") //nolint:forcetypeassert // as opened
 		require.NoError(t, err)
@@ -99,7 +99,7 @@ func countingStores(t *testing.T) func(*tiers.Stores) {
 
 func serveFeeds(t *testing.T, p *process) feeds {
 	ctx, secret, follower := t.Context(), make([]byte, auth.SecretSize), journal.New()
-	all, counts := p.stores.All.(*clusters.Store), p.Service.(preload.Counts) //nolint:forcetypeassert // as opened
+	all, counts := p.stores.All.(*multidb.Store), p.Service.(preload.Counts) //nolint:forcetypeassert // as opened
 	readers := all.FollowJournals()
 	follower.PollAll(ctx, readers)
 	p.opened.Go(ctx, "journal", func(ctx context.Context) { follower.FollowAll(ctx, readers, time.Second, quiet) })

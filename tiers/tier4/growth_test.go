@@ -18,13 +18,13 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 	"likectl/tiers/internal/logtier"
@@ -172,7 +172,7 @@ func (w *work) start(t *testing.T, cfg config.Config, instance int) *process {
 			s.Databases[n] = meteredDatabase{db.(*postgres.Store), of(n)} //nolint:forcetypeassert // as opened
 		}
 		var err error
-		s.All, err = clusters.New(s.Slots, tables.Map(s.Databases, func(db sqlstore.Database) clusters.Member { return db }))
+		s.All, err = multidb.New(s.Slots, tables.Map(s.Databases, func(db sqlstore.Database) multidb.Member { return db }))
 		require.NoError(t, err)
 	})
 	require.Eventually(t, func() bool { keys, bytes := p.FilterSize(); return bytes > keys }, 10*patience, 100*time.Millisecond)

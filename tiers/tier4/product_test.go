@@ -22,8 +22,8 @@ import (
 	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/clusters"
+	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/version"
 )
 
@@ -41,7 +41,7 @@ type front struct {
 // serve puts an API with empty caches before a process.
 func (p *process) serve(t *testing.T) front {
 	ctx, secret, follower := t.Context(), make([]byte, auth.SecretSize), journal.New()
-	all := p.stores.All.(*clusters.Store) //nolint:forcetypeassert // as opened
+	all := p.stores.All.(*multidb.Store) //nolint:forcetypeassert // as opened
 	all.Layout(ctx)
 	readers := all.FollowJournals()
 	follower.PollAll(ctx, readers)
@@ -153,7 +153,7 @@ func (d meteredDatabase) CatalogRows(ctx context.Context, q visibility.RowQuery)
 	return items, ties, err
 }
 
-func (d meteredDatabase) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+func (d meteredDatabase) WriteCatalog(ctx context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	d.meter(catalogWritten, len(b.Rows))
 	return d.Store.WriteCatalog(ctx, b)
 }

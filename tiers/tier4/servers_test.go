@@ -20,10 +20,10 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
+	"likectl/pkg/store/sharding/multidb"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/configtest"
@@ -85,7 +85,7 @@ func (p *process) openStores(tb testing.TB, cfg config.Config) {
 		require.NoError(tb, err)
 		p.opened.Push("store", func(context.Context) error { return closeIt() })
 	}
-	var all []clusters.Member
+	var all []multidb.Member
 	for _, dsn := range cfg.Postgres.DSNs() {
 		db, err := postgres.Open(ctx, postgres.Config{DSN: dsn.Reveal(), MaxConns: 8, Writers: 3, StatementTimeout: patience, Cached: true})
 		closing(db.Close, err)
@@ -94,7 +94,7 @@ func (p *process) openStores(tb testing.TB, cfg config.Config) {
 	var err error
 	s.Slots, err = cfg.Postgres.Slots()
 	require.NoError(tb, err)
-	s.All, err = clusters.New(s.Slots, all)
+	s.All, err = multidb.New(s.Slots, all)
 	require.NoError(tb, err)
 	r := configtest.Redis(cfg.Redis.Addrs...)
 	r.Prefix, r.Timeout = cfg.Cassandra.Keyspace+":", cfg.Redis.Timeout

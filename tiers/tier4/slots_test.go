@@ -13,10 +13,10 @@ import (
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
 )

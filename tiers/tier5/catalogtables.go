@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // CatalogTables is like [Stores.Tables], but its reads and its feed include the items and text ids in other databases.
@@ -47,7 +47,7 @@ func (c catalogTables) read(ctx context.Context, t *tables.Table, query func(tab
 	if !slices.Contains(tables.Spreadable(), t) {
 		return query(c.Store)
 	}
-	if several, ok := c.region.All.(*clusters.Store); ok {
+	if several, ok := c.region.All.(*multidb.Store); ok {
 		return query(several.SpreadRows())
 	}
 	rows, err := query(c.Store)

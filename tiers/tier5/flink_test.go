@@ -19,10 +19,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/fleet"
 	"likectl/testcontainers/support/longtest"
@@ -123,7 +123,7 @@ func TestFlinkAgreesWithTheAggregators(t *testing.T) {
 	}
 	const parts = 4
 	for i, some := range slices.Collect(slices.Chunk(events, len(events)/parts)) {
-		require.NoError(t, event.AppendTo(ctx, here.stores.Log, layout, some, nil))
+		require.NoError(t, logrecord.AppendTo(ctx, here.stores.Log, layout, some, nil))
 		switch i {
 		case 0:
 			await("checkpoint", func() bool { return checkpoints.Counts.Completed > 0 })

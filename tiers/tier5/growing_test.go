@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/fleet"
 	"likectl/testcontainers/support/longtest"

@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sharding/multidb"
 )
 
 // eraseTimeout is how long an erasure waits for other regions before StepErase returns an error.
@@ -18,7 +18,7 @@ const eraseTimeout = time.Minute
 // HomeStore wraps a region's databases. In the home region, it delays the last step of an erasure until all other
 // regions have finished erasing the user. That last step deletes the user's id.
 type HomeStore struct {
-	clusters.DB
+	multidb.DB
 	peers func() []*Peer
 	waits waits
 }

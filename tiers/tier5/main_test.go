@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/fleet"

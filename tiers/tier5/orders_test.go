@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/mirror"
 	"likectl/pkg/store"
+	"likectl/pkg/store/kafka/mirror"
+	"likectl/pkg/store/logrecord"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/sqlstore"
@@ -148,7 +148,7 @@ func (w *world) newest() map[likes.Item]likes.Mutation {
 	for region, log := range w.logs {
 		for p := range log.Partitions() {
 			for _, r := range mirror.Copies("", log.Records(p)) {
-				e, err := event.Parse(r.Value)
+				e, err := logrecord.Parse(r.Value)
 				require.NoError(w, err)
 				require.EqualValues(w, region, e.Region)
 				require.EqualValues(w, region, e.Fixed.Instance()/store.InstanceIDs, "a clock carries its region")

@@ -10,7 +10,6 @@ import (
 
 	"likectl/pkg/base/pace"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/global"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis/sketches"
@@ -71,7 +70,7 @@ type Publisher struct {
 	Changes  *Changes
 	Sketches *sketches.Sketches
 	// Global is the optional global counter store. Audit is how long it keeps old versions; 0 keeps none.
-	Global global.GlobalCounts
+	Global store.GlobalCounts
 	Audit  time.Duration
 	// AuditOnly writes only the audit trail, because Flink writes the counts.
 	AuditOnly bool
@@ -211,10 +210,10 @@ func (p *Publisher) publish(ctx context.Context, keys []store.Key, audit time.Du
 	if err != nil {
 		return err
 	}
-	var counts []global.RegionCount
+	var counts []store.RegionCount
 	for i, c := range read {
 		if c.Version != 0 { // skip items that have only unlikes
-			counts = append(counts, global.RegionCount{Key: keys[i], Region: p.Own.Region, N: c.N, Version: c.Version, At: at})
+			counts = append(counts, store.RegionCount{Key: keys[i], Region: p.Own.Region, N: c.N, Version: c.Version, At: at})
 		}
 	}
 	if !p.AuditOnly {

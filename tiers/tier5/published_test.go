@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/global"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
@@ -26,14 +25,14 @@ func TestGlobalStores(t *testing.T) {
 	cql := cassandra.OpenGlobal(cassandra.Config{
 		Addrs: []string{containers.SharedCassandra(t).Addr()}, Keyspace: "global_" + tiertest.NameOf(t), Datacenter: "datacenter1", Replication: 1, Timeout: time.Minute,
 	}, []string{"datacenter1", "datacenter1"})
-	for name, s := range map[string]global.GlobalCounts{"postgres": sql, "cassandra": cql} {
+	for name, s := range map[string]store.GlobalCounts{"postgres": sql, "cassandra": cql} {
 		t.Run(name, func(t *testing.T) {
 			defer func() { require.NoError(t, s.Close()) }()
 			ctx, k, began := t.Context(), store.Key{Counter: likes.Likes, Item: post(math.MaxInt64)}, time.Now().Truncate(time.Second)
-			count := func(region string, n int64) global.RegionCount {
-				return global.RegionCount{Key: k, Region: region, N: n, Version: n, At: began.Add(time.Duration(n) * time.Second)}
+			count := func(region string, n int64) store.RegionCount {
+				return store.RegionCount{Key: k, Region: region, N: n, Version: n, At: began.Add(time.Duration(n) * time.Second)}
 			}
-			same := func(got []global.RegionCount, err error, want ...global.RegionCount) {
+			same := func(got []store.RegionCount, err error, want ...store.RegionCount) {
 				t.Helper()
 				require.NoError(t, err)
 				for i := range got {
@@ -43,9 +42,9 @@ func TestGlobalStores(t *testing.T) {
 			}
 			require.NoError(t, s.SchemaUp(ctx))
 			require.NoError(t, s.SchemaUp(ctx))
-			for _, c := range []global.RegionCount{count("b", 1), count("b", 3), count("b", 2), count("b", 2), count("a", 7)} {
-				require.NoError(t, s.Put(ctx, []global.RegionCount{c}))
-				require.NoError(t, s.Record(ctx, []global.RegionCount{c}, time.Hour))
+			for _, c := range []store.RegionCount{count("b", 1), count("b", 3), count("b", 2), count("b", 2), count("a", 7)} {
+				require.NoError(t, s.Put(ctx, []store.RegionCount{c}))
+				require.NoError(t, s.Record(ctx, []store.RegionCount{c}, time.Hour))
 			}
 			require.NoError(t, s.Put(ctx, nil))
 			got, err := s.Get(ctx, k)
@@ -53,7 +52,7 @@ func TestGlobalStores(t *testing.T) {
 			got, err = s.Versions(ctx, k, "b", 2)
 			same(got, err, count("b", 3), count("b", 2))
 			if name == "postgres" { // Cassandra expires them itself
-				require.NoError(t, s.Record(ctx, []global.RegionCount{count("b", 3603)}, time.Hour))
+				require.NoError(t, s.Record(ctx, []store.RegionCount{count("b", 3603)}, time.Hour))
 				got, err = s.Versions(ctx, k, "b", 10)
 				same(got, err, count("b", 3603), count("b", 3))
 			}

@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/fleet"
@@ -314,7 +314,7 @@ func unmirrored(t *testing.T, n *instance, user, item int) {
 	m := op(likes.Set, user, item)
 	m.Fixed = likes.ClockAt(time.Now(), 0)
 	fleet.Await(t, patience, func() error {
-		return event.AppendTo(t.Context(), n.stores.Log, shard.Layout{Partitions: 8, Stripes: 4}, []likes.Mutation{m}, map[string]string{store.Mirrored: "lost"})
+		return logrecord.AppendTo(t.Context(), n.stores.Log, shard.Layout{Partitions: 8, Stripes: 4}, []likes.Mutation{m}, map[string]string{store.Mirrored: "lost"})
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Topology records which regions a service has and which one is home. Every region keeps a copy in its first database,

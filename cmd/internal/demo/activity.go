@@ -10,13 +10,13 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 // Activity plays the role of an application's backend for the demo page.
 type Activity struct {
 	Feed    *changes.Feed
-	Catalog bulk.CatalogWriter
+	Catalog store.CatalogWriter
 
 	mu     sync.Mutex
 	recent []likes.UserID
@@ -28,11 +28,11 @@ func (a *Activity) introduce(ctx context.Context, visitor string) error {
 	if err != nil {
 		return err
 	}
-	user, follows := likes.UserID(keys[0]), bulk.CatalogBatch{Table: bulk.FollowsTable}
+	user, follows := likes.UserID(keys[0]), store.CatalogBatch{Table: store.FollowsTable}
 	a.mu.Lock()
 	if !slices.Contains(a.recent, user) {
 		for _, other := range a.recent {
-			follows.Rows = append(follows.Rows, bulk.CatalogRow{User: user, Target: other}, bulk.CatalogRow{User: other, Target: user})
+			follows.Rows = append(follows.Rows, store.CatalogRow{User: user, Target: other}, store.CatalogRow{User: other, Target: user})
 		}
 		a.recent = append(a.recent[max(0, len(a.recent)-10):], user)
 	}

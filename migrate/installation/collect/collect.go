@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // perPass is the number of ids examined in one pass, which bounds memory use. Each pass reads all tables.

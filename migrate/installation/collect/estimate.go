@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"likectl/pkg/ids"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // passes estimates the number of passes from the last key of the first one. Keys are hashes, so they are spread evenly.

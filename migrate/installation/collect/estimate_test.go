@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 func TestTheFirstPassTellsHowManyThereAre(t *testing.T) {

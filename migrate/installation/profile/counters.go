@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // CheckCounters refuses configured counters that contradict those of the store. If register is set, it

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	stored "likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	stored "likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // CheckIDs fails if the configuration and the store disagree on whether user or item ids are text. The setting can change only

@@ -1,4 +1,4 @@
-// Package profile connects a configuration with the profile that pkg/store/profile keeps in a store. It records a server's
+// Package profile connects a configuration with the profile that pkg/store/sqlstore/profile keeps in a store. It records a server's
 // settings, completes those of a command, and rejects a configuration that contradicts the profile or the data.
 package profile
 
@@ -15,9 +15,9 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	stored "likectl/pkg/store/profile"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	stored "likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )

@@ -5,7 +5,7 @@ import (
 
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
-	stored "likectl/pkg/store/profile"
+	stored "likectl/pkg/store/sqlstore/profile"
 )
 
 func configCounters(cs stored.Counters) config.Counters {

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"likectl/pkg/base/breaker"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // minFree is the free space below which the disk counts as full.

@@ -9,12 +9,12 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/identity"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers"
 )
 
@@ -36,7 +36,7 @@ func (o *Opener) Postgres(ctx context.Context, use PostgresUse) (s tiers.Stores,
 	if err != nil {
 		return s, nil, err
 	}
-	var key clusters.OneKey
+	var key multidb.OneKey
 	for i, dsn := range o.Config.Postgres.DSNs() {
 		db, err := o.openOne(ctx, dsn, use, &key)
 		if err != nil {
@@ -63,12 +63,12 @@ func combine(ctx context.Context, s *tiers.Stores, all []*postgres.Store) (_ sql
 	if len(all) == 1 {
 		return all[0], checkLayout(ctx, tables.Layout{}, all)
 	}
-	parts := tables.Map(all, func(db *postgres.Store) clusters.Member { return db })
-	var several *clusters.Store
+	parts := tables.Map(all, func(db *postgres.Store) multidb.Member { return db })
+	var several *multidb.Store
 	if s.Follow != nil {
-		several, err = clusters.Following(s.Follow, parts)
+		several, err = multidb.Following(s.Follow, parts)
 	} else {
-		several, err = clusters.New(s.Slots, parts)
+		several, err = multidb.New(s.Slots, parts)
 	}
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func combine(ctx context.Context, s *tiers.Stores, all []*postgres.Store) (_ sql
 }
 
 // openOne opens one database of several.
-func (o *Opener) openOne(ctx context.Context, dsn config.Secret, use PostgresUse, key *clusters.OneKey) (*postgres.Store, error) {
+func (o *Opener) openOne(ctx context.Context, dsn config.Secret, use PostgresUse, key *multidb.OneKey) (*postgres.Store, error) {
 	late := o.Serve && o.Config.Needs().Log
 	c := o.Config.Postgres.Store(dsn)
 	c.Writers = o.Config.Writers()
@@ -111,7 +111,7 @@ func (o *Opener) openOne(ctx context.Context, dsn config.Secret, use PostgresUse
 // lastServed reports whether a data folder has last served this database. Any other database that does not answer is more
 // likely a wrong address than an outage.
 func lastServed(data, database string) bool {
-	last, err := identity.LastServed(data)
+	last, err := datadir.LastServed(data)
 	return err == nil && last.Postgres == database
 }
 

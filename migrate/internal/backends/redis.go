@@ -8,9 +8,8 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
-	"likectl/pkg/datadir"
-	"likectl/pkg/identity"
 	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 )
@@ -64,7 +63,7 @@ func (o *Opener) Filters(ctx context.Context, use RedisUse) (*redis.Store, error
 // watchOwner makes the tier bypass a Redis while another store uses it, or while its own store uses another Redis.
 func (o *Opener) watchOwner(ctx context.Context, cache *redis.Store, use RedisUse, lease store.CacheLeases) {
 	data := o.Config.Data
-	last, _ := identity.LastServed(data) // it stands in while the first database is down
+	last, _ := datadir.LastServed(data) // it stands in while the first database is down
 	tenant := redis.Tenant{Store: last.ID, Leases: lease, Alone: o.Serve && runsAlone(ctx, use.First)}
 	o.Opened.Go(ctx, "owner of redis", cache.WatchOwner(ctx, func() redis.Tenant {
 		if id := use.Identity(); id != "" {

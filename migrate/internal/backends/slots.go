@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers"
 )
 

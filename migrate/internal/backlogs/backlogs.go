@@ -9,7 +9,6 @@ import (
 
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
 	"likectl/tiers"
 )
 
@@ -110,9 +109,9 @@ func (w *Waiter) awaitTopic(ctx context.Context, read Topic) error {
 // appliedHere is false, the backlog cannot shrink, and await fails instead of waiting.
 func (w *Waiter) await(ctx context.Context, appliedHere bool, size func() (int64, error)) error {
 	if w.Stores.Engine == tiers.SQLite && !appliedHere {
-		return backlog.AwaitBacklog(ctx, 0, size)
+		return store.AwaitBacklog(ctx, 0, size)
 	}
-	return backlog.AwaitBacklog(ctx, StallTimeout, size)
+	return store.AwaitBacklog(ctx, StallTimeout, size)
 }
 
 // InLog returns how many records below the given offsets are not applied.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"likectl/pkg/store/backlog"
+	"likectl/pkg/store"
 )
 
 // stage is one backlog to wait for. The function in its left field returns the backlog's current size. That function
@@ -25,7 +25,7 @@ type stages struct {
 // await waits until all stages have finished. If a backlog stops shrinking, await returns the backlog's size and an error.
 func (s *stages) await(ctx context.Context, patience time.Duration) (left int64, err error) {
 	for ; len(s.rest) > 0; s.rest, s.since = s.rest[1:], time.Now() {
-		if err := backlog.AwaitBacklog(ctx, patience, func() (int64, error) {
+		if err := store.AwaitBacklog(ctx, patience, func() (int64, error) {
 			if left, err = s.rest[0].left(ctx, s.since); err != nil {
 				left = 0
 			}

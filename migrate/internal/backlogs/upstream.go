@@ -13,9 +13,9 @@ import (
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/mirror"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/kafka/mirror"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )

@@ -6,7 +6,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Redis may refuse SCAN, so a user's keys are derived from the user's edges. The transaction that deletes or skips an

@@ -11,7 +11,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // derived declares a copy. Its functions are idempotent, and nil if the copy needs no work.

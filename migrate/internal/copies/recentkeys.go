@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // eraseRecentKeys needs only the first database, which has the blocks, follows and erasures. Every region has removed the

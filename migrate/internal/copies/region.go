@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // MigrationFollower is the name under which each store of a migration records its changes for the other.

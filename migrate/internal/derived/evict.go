@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"likectl/migrate/internal/backends"
-	"likectl/pkg/identity"
 	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/redis"
 )
 
@@ -39,7 +39,7 @@ func (d *Copies) EvictTallies(ctx context.Context, keys []store.Key) error {
 
 // inOwnRedis calls do with the Redis of the tier's servers and the prefix of their keys, unless another store uses those.
 func (d *Copies) inOwnRedis(ctx context.Context, do func(cache *redis.Store, prefix string) error) error {
-	id, err := identity.Identity(ctx, d.Tables()[0])
+	id, err := datadir.Identity(ctx, d.Tables()[0])
 	if err != nil {
 		return err
 	}

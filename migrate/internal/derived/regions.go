@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier5"
 )
 

@@ -16,9 +16,9 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/identity"
 	"likectl/pkg/placement"
 	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/servable"
 )
@@ -76,7 +76,7 @@ func (s Store) renewIdentity(ctx context.Context) error {
 	if err := claim.Save(ctx, s.Tables()[0]); err != nil {
 		return err
 	}
-	return identity.RenewIdentity(ctx, s.Tables()[0])
+	return datadir.RenewIdentity(ctx, s.Tables()[0])
 }
 
 // checkDetachable refuses a store that still needs the files in its migration record.

@@ -11,9 +11,9 @@ import (
 	"likectl/migrate/internal/backlogs"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/backlog"
+	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // pair is a database and its replica.
@@ -29,11 +29,11 @@ func (p pair) catchUp(ctx context.Context) (postgres.Moment, error) {
 		return now, err
 	}
 	var missing int64
-	err = backlog.AwaitBacklog(ctx, backlogs.StallTimeout, func() (_ int64, err error) {
+	err = store.AwaitBacklog(ctx, backlogs.StallTimeout, func() (_ int64, err error) {
 		missing, err = p.replica.Missing(ctx, now)
 		return missing, err
 	})
-	if errors.Is(err, backlog.ErrStalled) {
+	if errors.Is(err, store.ErrStalled) {
 		return now, fmt.Errorf("the replica %v lacks %d bytes of WAL, and has not advanced for %v; check its replication, or leave out --replica",
 			p.replica, missing, backlogs.StallTimeout)
 	}

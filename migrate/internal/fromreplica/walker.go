@@ -6,11 +6,10 @@ import (
 
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/readahead"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // Walker scans the edges on the replicas, which first catch up. It is for one scan, and not for concurrent use.
@@ -39,12 +38,12 @@ func (w *Walker) WalkEdges(ctx context.Context, after likes.Edge, limit int) (st
 	return page, w.checkSlots(ctx)
 }
 
-// ReadAhead implements [readahead.ReadAheadStore].
-func (w *Walker) ReadAhead(ctx context.Context, only likes.Counter) readahead.EdgeScan {
+// ReadAhead implements [store.ReadAheadStore].
+func (w *Walker) ReadAhead(ctx context.Context, only likes.Counter) store.EdgeScan {
 	if err := w.beginOnce(ctx); err != nil {
 		return nil // the first page reports it
 	}
-	scan := readahead.BeginScan(ctx, w.edges, only)
+	scan := store.BeginScan(ctx, w.edges, only)
 	if scan == nil {
 		return nil
 	}
@@ -52,7 +51,7 @@ func (w *Walker) ReadAhead(ctx context.Context, only likes.Counter) readahead.Ed
 }
 
 type checkedScan struct {
-	readahead.EdgeScan
+	store.EdgeScan
 	walker *Walker
 }
 
@@ -91,7 +90,7 @@ func (w *Walker) begin(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	var all []clusters.Member
+	var all []multidb.Member
 	for _, p := range w.From.pairs {
 		now, err := p.catchUp(ctx)
 		if err != nil {
@@ -99,7 +98,7 @@ func (w *Walker) begin(ctx context.Context) (err error) {
 		}
 		all = append(all, replicaEdges{Member: p.primary, pair: p, since: now})
 	}
-	joined, err := clusters.New(w.slots, all)
+	joined, err := multidb.New(w.slots, all)
 	if err != nil {
 		return err
 	}
@@ -109,7 +108,7 @@ func (w *Walker) begin(ctx context.Context) (err error) {
 
 // replicaEdges is a database whose edges are scanned on its replica.
 type replicaEdges struct {
-	clusters.Member
+	multidb.Member
 	pair  pair
 	since postgres.Moment
 }
@@ -118,6 +117,6 @@ func (r replicaEdges) WalkEdges(ctx context.Context, after likes.Edge, limit int
 	return r.pair.replica.WalkEdgesSince(ctx, r.since, after, limit)
 }
 
-func (r replicaEdges) ReadAhead(ctx context.Context, only likes.Counter) readahead.EdgeScan {
+func (r replicaEdges) ReadAhead(ctx context.Context, only likes.Counter) store.EdgeScan {
 	return r.pair.primary.ReadAheadOn(ctx, r.pair.replica, r.since, only)
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // divisible is an edge store that can be scanned in parts, such as Cassandra's token ranges.

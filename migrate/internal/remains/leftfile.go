@@ -4,9 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"likectl/pkg/datadir"
-	"likectl/pkg/identity"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlite"
 )
 
@@ -16,7 +15,7 @@ func (s *Remains) InLeftFile(ctx context.Context, user likes.UserID) string {
 	r := s.Migration()
 	isMoving := r.Exists() && r.BothOpen() && r.Exclusive()
 	reachedByErasures := s.Side.Embedded || isMoving
-	if reachedByErasures || !identity.HasDatabase(s.Config.Data) {
+	if reachedByErasures || !datadir.HasDatabase(s.Config.Data) {
 		return ""
 	}
 

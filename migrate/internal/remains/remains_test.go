@@ -13,9 +13,9 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
 	"likectl/pkg/ids"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlite"
 )
 

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/doctor"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Two stores on one topic would apply each other's likes. Only the newcomer is refused, so that it cannot shut out

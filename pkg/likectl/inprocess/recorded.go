@@ -8,8 +8,8 @@ import (
 
 	"likectl/pkg/internal/defaults"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // requireRecorded fails if the options lack a setting that the database has recorded.

@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/defaults"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // loadRules checks the options against the rules that the database has recorded, and then applies them.

@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // ServerConfig returns the configuration file of a `likectl serve` that does what this service does, on the same data.

@@ -23,10 +23,9 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/profile"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/outbox"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/pkg/top"
 	"likectl/pkg/version"
 	"likectl/pkg/writepath"
@@ -210,7 +209,7 @@ func (c copies) Erase(ctx context.Context, user likes.UserID) error {
 // catalog keeps the items and their merges consistent.
 type catalog struct{ backend.Store }
 
-func (c catalog) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+func (c catalog) WriteCatalog(ctx context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	return c.merges().WriteCatalog(ctx, c.Store, b)
 }
 

@@ -10,11 +10,11 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/base/lifecycle"
-	"likectl/pkg/datadir"
 	"likectl/pkg/internal/defaults"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/internal/backend"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 )
 

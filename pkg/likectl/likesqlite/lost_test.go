@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/datadir"
 	"likectl/pkg/likectl"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/likesqlite"
+	"likectl/pkg/store/datadir"
 )
 
 func TestALostOrExchangedDatabaseIsRefused(t *testing.T) {

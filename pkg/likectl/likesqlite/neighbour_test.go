@@ -17,10 +17,10 @@ import (
 	_ "github.com/mattn/go-sqlite3"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/datadir"
 	"likectl/pkg/likectl"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/likesqlite"
+	"likectl/pkg/store/datadir"
 	"likectl/testcontainers/support/childtest"
 )
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/gocql/gocql"
 
-	"likectl/pkg/global"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -20,7 +19,7 @@ const (
 	globalKey     = " WHERE counter = ? AND item_type = ? AND item_id = ?"
 )
 
-// Global implements [global.GlobalCounts] in a keyspace that has replicas in every region's data centre.
+// Global implements [store.GlobalCounts] in a keyspace that has replicas in every region's data centre.
 // Each region writes its own rows, at LOCAL_QUORUM.
 type Global struct {
 	s           Store
@@ -33,10 +32,10 @@ func OpenGlobal(c Config, datacenters []string) *Global {
 	return &Global{s: Store{cfg: c}, datacenters: slices.Compact(slices.Sorted(slices.Values(datacenters)))}
 }
 
-// Close implements [global.GlobalCounts].
+// Close implements [store.GlobalCounts].
 func (g *Global) Close() error { return g.s.Close() }
 
-// SchemaUp implements [global.GlobalCounts]. It does not alter a keyspace that exists.
+// SchemaUp implements [store.GlobalCounts]. It does not alter a keyspace that exists.
 func (g *Global) SchemaUp(ctx context.Context) error {
 	c := g.s.cfg
 	c.Timeout = max(c.Timeout, schemaTimeout)
@@ -90,37 +89,37 @@ func globalKeyOf(k store.Key, more ...any) []any {
 	return append([]any{int16(k.Counter), int16(k.Item.Type), int64(k.Item.ID)}, more...)
 }
 
-// Put implements [global.GlobalCounts].
-func (g *Global) Put(ctx context.Context, counts []global.RegionCount) error {
+// Put implements [store.GlobalCounts].
+func (g *Global) Put(ctx context.Context, counts []store.RegionCount) error {
 	return g.do(ctx, len(counts), func(ctx context.Context, on *gocql.Session, i int) error {
 		c := counts[i]
 		return on.Query("INSERT INTO like_counts"+globalValues+" USING TIMESTAMP ?", globalKeyOf(c.Key, c.Region, c.N, c.Version, c.At, c.At.UnixMicro())...).WithContext(ctx).Exec()
 	})
 }
 
-// Record implements [global.GlobalCounts].
-func (g *Global) Record(ctx context.Context, counts []global.RegionCount, keep time.Duration) error {
+// Record implements [store.GlobalCounts].
+func (g *Global) Record(ctx context.Context, counts []store.RegionCount, keep time.Duration) error {
 	return g.do(ctx, len(counts), func(ctx context.Context, on *gocql.Session, i int) error {
 		c := counts[i]
 		return on.Query("INSERT INTO like_count_versions"+globalValues+" USING TTL ?", globalKeyOf(c.Key, c.Region, c.N, c.Version, c.At, int(keep.Seconds()))...).WithContext(ctx).Exec()
 	})
 }
 
-// Get implements [global.GlobalCounts].
-func (g *Global) Get(ctx context.Context, k store.Key) ([]global.RegionCount, error) {
+// Get implements [store.GlobalCounts].
+func (g *Global) Get(ctx context.Context, k store.Key) ([]store.RegionCount, error) {
 	return g.read(ctx, "like_counts"+globalKey, k)
 }
 
-// Versions implements [global.GlobalCounts].
-func (g *Global) Versions(ctx context.Context, k store.Key, region string, limit int) ([]global.RegionCount, error) {
+// Versions implements [store.GlobalCounts].
+func (g *Global) Versions(ctx context.Context, k store.Key, region string, limit int) ([]store.RegionCount, error) {
 	return g.read(ctx, "like_count_versions"+globalKey+" AND region = ? LIMIT ?", k, region, limit)
 }
 
-func (g *Global) read(ctx context.Context, from string, k store.Key, more ...any) (counts []global.RegionCount, err error) {
+func (g *Global) read(ctx context.Context, from string, k store.Key, more ...any) (counts []store.RegionCount, err error) {
 	err = g.do(ctx, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
 		counts = nil
 		rows := on.Query("SELECT region, count, version, as_of FROM "+from, globalKeyOf(k, more...)...).WithContext(ctx).Iter()
-		for c := (global.RegionCount{Key: k}); rows.Scan(&c.Region, &c.N, &c.Version, &c.At); {
+		for c := (store.RegionCount{Key: k}); rows.Scan(&c.Region, &c.N, &c.Version, &c.At); {
 			counts = append(counts, c)
 		}
 		return rows.Close()

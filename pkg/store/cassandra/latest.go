@@ -11,8 +11,8 @@ import (
 
 	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
 	"likectl/pkg/store"
+	"likectl/pkg/store/listing"
 )
 
 // latestTable names an optional table that holds the current likes from item_likes, ordered by time. A Store keeps the

@@ -9,8 +9,8 @@ import (
 	"github.com/gocql/gocql"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"likectl/pkg/base/fileio"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // Config holds the connection and topic settings.

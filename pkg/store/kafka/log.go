@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 const (

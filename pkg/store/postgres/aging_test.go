@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 )
 

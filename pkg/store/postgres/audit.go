@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 // auditTimeout limits one audit step or repair. It exceeds the usual timeout, because counting a million edges in one

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/logtest"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
 const (
@@ -81,25 +81,25 @@ removed_%[1]s as (
 changed_%[1]s as (table added_%[1]s union all table removed_%[1]s),`, table, columns, values, condition)
 }
 
-var bulkSQL = map[bulk.CatalogTable]string{
-	bulk.ItemsTable: bulkItemsSQL + "changed as (table changed_items)",
-	bulk.BlocksTable: bulkPairsSQL("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0") +
+var bulkSQL = map[store.CatalogTable]string{
+	store.ItemsTable: bulkItemsSQL + "changed as (table changed_items)",
+	store.BlocksTable: bulkPairsSQL("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0") +
 		bulkPairsSQL("item_blocks", "item_type, item_id, blocked_id", "type, item, target", "usr = 0") +
 		"changed as (table changed_blocks union all table changed_item_blocks)",
-	bulk.FollowsTable: bulkPairsSQL("follows", "follower_id, followee_id", "usr, target", "true") + "changed as (table changed_follows)",
+	store.FollowsTable: bulkPairsSQL("follows", "follower_id, followee_id", "usr, target", "true") + "changed as (table changed_follows)",
 }
 
 // bulkWithTopicsSQL replaces bulkSQL for a batch that has topics.
-var bulkWithTopicsSQL = map[bulk.CatalogTable]string{
-	bulk.ItemsTable: bulkItemsSQL + fmt.Sprintf(bulkTopicsSQL, 15) + "changed as (table changed_items union table set_topics union table removed_topics)",
-	bulk.Topics:     fmt.Sprintf(bulkTopicsSQL, 12) + "changed as (table set_topics union all table removed_topics)",
+var bulkWithTopicsSQL = map[store.CatalogTable]string{
+	store.ItemsTable: bulkItemsSQL + fmt.Sprintf(bulkTopicsSQL, 15) + "changed as (table changed_items union table set_topics union table removed_topics)",
+	store.Topics:     fmt.Sprintf(bulkTopicsSQL, 12) + "changed as (table set_topics union all table removed_topics)",
 }
 
-// WriteCatalog implements [bulk.CatalogWriter] with one statement.
-func (s *Store) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+// WriteCatalog implements [store.CatalogWriter] with one statement.
+func (s *Store) WriteCatalog(ctx context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	rows, err := b.Fold()
 	if err != nil {
-		return bulk.CatalogResult{}, err
+		return store.CatalogResult{}, err
 	}
 
 	var changed, notWidened int
@@ -107,27 +107,27 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.Cat
 	users := b.Users()
 	err = s.write(ctx, fmt.Sprintf("write %d %s", len(rows), b.Table), func(*params) {}, func(ctx context.Context, _ *params) error {
 		args := []any{
-			columnOf(rows, func(r bulk.CatalogRow) int16 { return int16(r.Item.Type) }),
-			columnOf(rows, func(r bulk.CatalogRow) int64 { return int64(r.Item.ID) }),
-			columnOf(rows, func(r bulk.CatalogRow) int64 { return int64(r.User) }),
-			columnOf(rows, func(r bulk.CatalogRow) int64 { return int64(r.Target) }),
-			columnOf(rows, func(r bulk.CatalogRow) int16 { return int16(r.Level) }),
-			columnOf(rows, func(r bulk.CatalogRow) int16 { return int16(r.State) }),
-			columnOf(rows, func(r bulk.CatalogRow) *bool { return r.HideCounts }),
-			columnOf(rows, func(r bulk.CatalogRow) bool { return r.Remove }),
+			columnOf(rows, func(r store.CatalogRow) int16 { return int16(r.Item.Type) }),
+			columnOf(rows, func(r store.CatalogRow) int64 { return int64(r.Item.ID) }),
+			columnOf(rows, func(r store.CatalogRow) int64 { return int64(r.User) }),
+			columnOf(rows, func(r store.CatalogRow) int64 { return int64(r.Target) }),
+			columnOf(rows, func(r store.CatalogRow) int16 { return int16(r.Level) }),
+			columnOf(rows, func(r store.CatalogRow) int16 { return int16(r.State) }),
+			columnOf(rows, func(r store.CatalogRow) *bool { return r.HideCounts }),
+			columnOf(rows, func(r store.CatalogRow) bool { return r.Remove }),
 			columnOf(users, func(u likes.UserID) int64 { return int64(u) }),
 			columnOf(users, func(u likes.UserID) [16]byte { return s.hash(u) }),
 			s.serverDeadline(ctx),
 		}
 		outcome := fmt.Sprintf(bulkResultSQL, "0")
-		if b.Table == bulk.ItemsTable {
-			args = append(args, s.divided.Load(), columnOf(rows, func(r bulk.CatalogRow) *bool { return r.Locked }), b.NeverWiden)
+		if b.Table == store.ItemsTable {
+			args = append(args, s.divided.Load(), columnOf(rows, func(r store.CatalogRow) *bool { return r.Locked }), b.NeverWiden)
 			outcome = fmt.Sprintf(bulkResultSQL, notWidenedSQL)
 		}
 		writes := bulkSQL[b.Table]
 		if b.HasTopics() {
 			writes = bulkWithTopicsSQL[b.Table]
-			args = append(args, columnOf(rows, func(r bulk.CatalogRow) *string { return r.Topic }))
+			args = append(args, columnOf(rows, func(r store.CatalogRow) *string { return r.Topic }))
 		}
 
 		err := s.pool.QueryRow(ctx, bulkRowsSQL+writes+outcome, args...).Scan(&changed, &erased, &notWidened)
@@ -137,7 +137,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (bulk.Cat
 		return err
 	})
 	if err != nil {
-		return bulk.CatalogResult{}, err
+		return store.CatalogResult{}, err
 	}
 
 	result := b.Result(changed, erased)

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/storetest"
@@ -26,9 +26,9 @@ func TestBulkIsOneStatementAndIsRolledBackIfLate(t *testing.T) {
 		create trigger counted before insert on follows execute function count_statement()`)
 	require.NoError(t, err)
 	follow := func(target likes.UserID) (statements int64) {
-		b := bulk.CatalogBatch{Table: bulk.FollowsTable}
+		b := store.CatalogBatch{Table: store.FollowsTable}
 		for n := range likes.UserID(likes.MaxApply) {
-			b.Rows = append(b.Rows, bulk.CatalogRow{User: n + 10, Target: target})
+			b.Rows = append(b.Rows, store.CatalogRow{User: n + 10, Target: target})
 		}
 		result, err := r.WriteCatalog(t.Context(), b)
 		require.NoError(t, err)

@@ -5,7 +5,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/pages"
 )
 
 const (
@@ -39,10 +38,10 @@ cross join lateral (
 	where user_id = v.u and item_type = ($6::smallint[])[i.n] and item_id = ($7::bigint[])[i.n] ` + indexScan + `) e`
 )
 
-var _ pages.PageReader = (*Store)(nil)
+var _ store.PageReader = (*Store)(nil)
 
-// ReadPages implements [pages.PageReader] with one statement.
-func (s *Store) ReadPages(ctx context.Context, queries []*pages.PageQuery, out []pages.PageResult) error {
+// ReadPages implements [store.PageReader] with one statement.
+func (s *Store) ReadPages(ctx context.Context, queries []*store.PageQuery, out []store.PageResult) error {
 	counted, positions := distinctItems(queries)
 	reacted := make([]likes.Item, 0, len(positions))
 	starts := make([]int64, len(queries)+1) // query i asks for the edges of reacted[starts[i]:starts[i+1]]
@@ -52,8 +51,8 @@ func (s *Store) ReadPages(ctx context.Context, queries []*pages.PageQuery, out [
 	}
 
 	var epoch likes.Epoch
-	rows := make([]pages.PageCount, 0, 2*len(counted))
-	counts := make([][]pages.PageCount, len(counted))
+	rows := make([]store.PageCount, 0, 2*len(counted))
+	counts := make([][]store.PageCount, len(counted))
 	err := s.readIn(ctx, "read counts and edges", pagesStatement, func(p *params) {
 		encodeItems(p, counted)
 		p.int8s(len(queries), func(i int) int64 { return int64(queries[i].User) })
@@ -69,17 +68,17 @@ func (s *Store) ReadPages(ctx context.Context, queries []*pages.PageQuery, out [
 		counter := likes.Counter(smallint(v[1]))
 		if v[4] == nil { // the row is a count, not an edge
 			count := store.CountRow{N: bigint(v[2]), Version: likes.CountVersion{Epoch: epoch, N: bigint(v[3])}}
-			rows = append(rows, pages.PageCount{Counter: counter, CountRow: count})
+			rows = append(rows, store.PageCount{Counter: counter, CountRow: count})
 			counts[n] = rows[len(rows)-1-len(counts[n]):] // a lateral join returns the rows of an item together
 			return
 		}
 		q := bigint(v[3]) - 1
 		edge := likes.Register{Clock: likes.Clock(bigint(v[2])), Liked: boolean(v[4]), LikedAt: timestamp(v[5])}
-		out[q].Edges = append(out[q].Edges, pages.PageEdge{Register: edge, Counter: counter, At: int(n - starts[q])})
+		out[q].Edges = append(out[q].Edges, store.PageEdge{Register: edge, Counter: counter, At: int(n - starts[q])})
 	})
 
 	// Each item's counts were read once. Hand them to every query that asked for them.
-	all := columnOf(positions, func(n int) []pages.PageCount { return counts[n] })
+	all := columnOf(positions, func(n int) []store.PageCount { return counts[n] })
 	for i, q := range queries {
 		out[i].Counts = all[:len(q.CountsOf)]
 		all = all[len(q.CountsOf):]
@@ -88,7 +87,7 @@ func (s *Store) ReadPages(ctx context.Context, queries []*pages.PageQuery, out [
 }
 
 // distinctItems returns the items whose counts are wanted, each once, and where to find every item of every query.
-func distinctItems(queries []*pages.PageQuery) (items []likes.Item, positions []int) {
+func distinctItems(queries []*store.PageQuery) (items []likes.Item, positions []int) {
 	total := 0
 	for _, q := range queries {
 		total += len(q.CountsOf)

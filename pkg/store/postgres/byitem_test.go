@@ -12,7 +12,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/pages"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 )
@@ -30,25 +29,25 @@ func TestReadPages_EqualsAReadForEachCounter(t *testing.T) {
 	r := newRaw(t, containers.SharedPostgres(t))
 	require.NoError(t, r.Exec(t.Context(), historiesSQL))
 	items := []likes.Item{{Type: 1, ID: 1}, {Type: 2, ID: 1}, {Type: 3, ID: 1}, {Type: 1, ID: 9999}, {Type: 2, ID: 3}, {Type: 1, ID: 1}, {Type: 1, ID: 700}}
-	queries := []*pages.PageQuery{{CountsOf: items}}
+	queries := []*store.PageQuery{{CountsOf: items}}
 	for i, user := range []likes.UserID{1, 9, 10, 11, 30, 50, 12, 99} {
-		queries = append(queries, &pages.PageQuery{CountsOf: items[i:], EdgesOf: items[i%2:], User: user})
+		queries = append(queries, &store.PageQuery{CountsOf: items[i:], EdgesOf: items[i%2:], User: user})
 	}
-	got := make([]pages.PageResult, len(queries))
+	got := make([]store.PageResult, len(queries))
 	require.NoError(t, r.ReadPages(t.Context(), queries, got))
 	require.Len(t, got[len(got)-1].Edges, 7)
 	for n, q := range queries {
-		want := pages.PageResult{Counts: make([][]pages.PageCount, len(q.CountsOf))}
+		want := store.PageResult{Counts: make([][]store.PageCount, len(q.CountsOf))}
 		for _, c := range []likes.Counter{likes.Likes, likes.Saves} {
 			counts, edges := make([]store.CountRow, len(items)), make([]likes.Register, len(items))
 			require.NoError(t, r.Counts(t.Context(), c, q.CountsOf, counts))
 			require.NoError(t, r.Registers(t.Context(), c, q.User, q.EdgesOf, edges))
 			for i := range items {
 				if counts[i] != (store.CountRow{}) {
-					want.Counts[i] = append(want.Counts[i], pages.PageCount{CountRow: counts[i], Counter: c})
+					want.Counts[i] = append(want.Counts[i], store.PageCount{CountRow: counts[i], Counter: c})
 				}
 				if edges[i].Clock != 0 {
-					want.Edges = append(want.Edges, pages.PageEdge{Register: edges[i], Counter: c, At: i})
+					want.Edges = append(want.Edges, store.PageEdge{Register: edges[i], Counter: c, At: i})
 				}
 			}
 		}

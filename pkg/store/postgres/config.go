@@ -59,7 +59,7 @@ type Config struct {
 	// other topics but none for this one.
 	Topic string
 	// Writer is the name under which this store writes. During a migration between tiers, the database accepts writes
-	// only from the names that the migration allows ([registry.MigrationRegistry]). A store without a name is never rejected.
+	// only from the names that the migration allows ([store.MigrationRegistry]). A store without a name is never rejected.
 	Writer string
 	// SchemaUp is the command that errors suggest for a missing or old schema. The default is `likectl schema up`.
 	SchemaUp string

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // A step of an erasure locks edges and then counters, each in key order, as a batch of writes does. No other

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Retry limits for rolled-back transactions and unsent statements.

@@ -12,7 +12,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/userhash"
 )
 
 // Inspector examines a server without opening a store, so it also works on
@@ -209,7 +208,7 @@ func (i *Inspector) schema(ctx context.Context, found *Inspection) error {
 
 	selectDenied := slices.ContainsFunc(found.Denied, func(p string) bool { return strings.HasPrefix(p, "select") })
 	if found.Schema == nil && !selectDenied {
-		var key userhash.UserHashKey
+		var key store.UserHashKey
 		err := i.conn.QueryRow(ctx, stateOfStoreSQL).Scan((*[16]byte)(&key), &found.Erased, &found.Secret, &found.MovingSlots, &found.MovingItems)
 		if err != nil {
 			return err

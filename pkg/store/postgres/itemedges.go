@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/pages"
+	"likectl/pkg/store"
 )
 
 const (
@@ -34,13 +34,13 @@ func (s *Store) registersByItem(ctx context.Context, edges []likes.Edge, out []l
 }
 
 // queriesByUser returns a query for each run of one user's edges, with each item once.
-func queriesByUser(edges []likes.Edge) []*pages.PageQuery {
-	var queries []*pages.PageQuery
-	var run *pages.PageQuery
+func queriesByUser(edges []likes.Edge) []*store.PageQuery {
+	var queries []*store.PageQuery
+	var run *store.PageQuery
 	listed := map[likes.Item]bool{}
 	for _, e := range edges {
 		if run == nil || run.User != e.User {
-			run = &pages.PageQuery{User: e.User}
+			run = &store.PageQuery{User: e.User}
 			queries = append(queries, run)
 			clear(listed)
 		}
@@ -54,7 +54,7 @@ func queriesByUser(edges []likes.Edge) []*pages.PageQuery {
 
 // edgesOfOne reads one user's edges with an index probe for each item. A lone lookup is usually for a user with many edges,
 // because a user with few is cached whole.
-func (s *Store) edgesOfOne(ctx context.Context, q *pages.PageQuery, stored map[likes.Edge]likes.Register) error {
+func (s *Store) edgesOfOne(ctx context.Context, q *store.PageQuery, stored map[likes.Edge]likes.Register) error {
 	return s.read(ctx, "read edges", itemEdgesStatement, func(p *params) {
 		p.int8(int64(q.User))
 		encodeItems(p, q.EdgesOf)
@@ -66,8 +66,8 @@ func (s *Store) edgesOfOne(ctx context.Context, q *pages.PageQuery, stored map[l
 
 // edgesOfSeveral reads several users' edges with pagesSQL. It serves all visitors while the cache is down, so it needs that
 // statement's shortcut for users with few edges.
-func (s *Store) edgesOfSeveral(ctx context.Context, queries []*pages.PageQuery, stored map[likes.Edge]likes.Register) error {
-	results := make([]pages.PageResult, len(queries))
+func (s *Store) edgesOfSeveral(ctx context.Context, queries []*store.PageQuery, stored map[likes.Edge]likes.Register) error {
+	results := make([]store.PageResult, len(queries))
 	if err := s.ReadPages(ctx, queries, results); err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
-	"likectl/pkg/userhash"
+	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // joinBatch is the number of users that reopenErasures checks for erasure in one query.
@@ -77,7 +77,7 @@ func Join(ctx context.Context, first, dsn string) (copied int64, err error) {
 }
 
 // takeKey copies the first database's hash key to the second, provided that the second has no erasures.
-func takeKey(ctx context.Context, from, to session) (key userhash.UserHashKey, err error) {
+func takeKey(ctx context.Context, from, to session) (key store.UserHashKey, err error) {
 	if err := from.QueryRow(ctx, "select user_hash_key from likectl_meta").Scan((*[16]byte)(&key)); err != nil {
 		return key, err
 	}
@@ -88,7 +88,7 @@ func takeKey(ctx context.Context, from, to session) (key userhash.UserHashKey, e
 		if _, err := tx.Exec(ctx, takeKeySQL, [16]byte(key)); err != nil {
 			return err
 		}
-		var has userhash.UserHashKey
+		var has store.UserHashKey
 		if err := tx.QueryRow(ctx, "select user_hash_key from likectl_meta").Scan((*[16]byte)(&has)); err != nil {
 			return err
 		}
@@ -102,7 +102,7 @@ func takeKey(ctx context.Context, from, to session) (key userhash.UserHashKey, e
 // reopenErasures finds users who are erased in the source database but still have edges in the target, and reopens their
 // erasures in the target. A copy of the source's record would say that the erasure is finished, so the edges would
 // never be deleted.
-func reopenErasures(ctx context.Context, from, to session, key userhash.UserHashKey) (begun int64, err error) {
+func reopenErasures(ctx context.Context, from, to session, key store.UserHashKey) (begun int64, err error) {
 	var all, there int64
 	const count = "select count(*) from erasures"
 	if err := errors.Join(from.QueryRow(ctx, count).Scan(&all), to.QueryRow(ctx, count).Scan(&there)); err != nil || there >= all {

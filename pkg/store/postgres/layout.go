@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 var _ tables.LayoutStore = tableStore{}

@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/ids"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 )
 

@@ -9,8 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/readahead"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // sortedEdgesSQL returns edges in key order. It includes unlikes, which count against the limit of a page.
@@ -38,8 +37,8 @@ const maxRestarts = 3
 
 var errMerged = errors.New("users were merged meanwhile")
 
-// ReadAhead implements [readahead.ReadAheadStore].
-func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.EdgeScan {
+// ReadAhead implements [store.ReadAheadStore].
+func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) store.EdgeScan {
 	snapshot := func(ctx context.Context, f func(snapshotReader) error) error {
 		return s.tableStore().snapshot(ctx, s.withServer, f)
 	}
@@ -48,7 +47,7 @@ func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.Edg
 
 // ReadAheadOn is like ReadAhead, but sorts and reads the edges on a replica that has reached m. It returns nil without
 // hot_standby_feedback, because the scan's long snapshot would then stop the replica's replay.
-func (s *Store) ReadAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) readahead.EdgeScan {
+func (s *Store) ReadAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) store.EdgeScan {
 	scan := s.readAheadOn(ctx, r, m, only)
 	if scan != nil && r.s.setting(ctx, "hot_standby_feedback") != "on" {
 		s.log.WarnContext(ctx, "the replica is read key by key, which is slow on a large store; to read it in sequence, turn its hot_standby_feedback on",
@@ -59,7 +58,7 @@ func (s *Store) ReadAheadOn(ctx context.Context, r *Replica, m Moment, only like
 	return scan
 }
 
-func (s *Store) readAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) readahead.EdgeScan {
+func (s *Store) readAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) store.EdgeScan {
 	snapshot := func(ctx context.Context, f func(snapshotReader) error) error { return r.snapshot(ctx, m, f) }
 	byKey := func(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
 		return r.WalkEdgesSince(ctx, m, after, limit)
@@ -69,7 +68,7 @@ func (s *Store) readAheadOn(ctx context.Context, r *Replica, m Moment, only like
 
 type walkFunc func(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error)
 
-func (s *Store) readAhead(ctx context.Context, source sortedScan, byKey walkFunc) readahead.EdgeScan {
+func (s *Store) readAhead(ctx context.Context, source sortedScan, byKey walkFunc) store.EdgeScan {
 	size, err := s.tableStore().size(ctx, tables.Edges)
 	if err != nil || size < s.scanLimits.small || size > maxSlices*s.scanLimits.sorted {
 		return nil // the caller's first page reports a failure

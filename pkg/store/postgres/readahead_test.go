@@ -10,13 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/readahead"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/logtest"
 )
@@ -57,9 +56,9 @@ func (s scanned) requireReadAhead(t *testing.T) {
 	require.NotContains(t, s.log.String(), "key by key")
 }
 
-func beginScan(t *testing.T, db any, only likes.Counter) readahead.EdgeScan {
+func beginScan(t *testing.T, db any, only likes.Counter) store.EdgeScan {
 	t.Helper()
-	scan := readahead.BeginScan(t.Context(), db, only)
+	scan := store.BeginScan(t.Context(), db, only)
 	require.NotNil(t, scan)
 	t.Cleanup(scan.Close)
 	return scan
@@ -195,7 +194,7 @@ func TestReadingAheadInSeveralDatabasesFollowsTheSlots(t *testing.T) {
 	}
 	allInFirst := fixedSlots{stored: store.SlotMap{Version: 2}}
 	follower := slots.New([]store.SlotMaps{allInFirst, allInFirst}, store.SlotMap{Version: 1, Home: halves})
-	joined, err := clusters.Following(follower, []clusters.Member{first.Store, second.Store})
+	joined, err := multidb.Following(follower, []multidb.Member{first.Store, second.Store})
 	require.NoError(t, err)
 
 	scan := beginScan(t, joined, 0)

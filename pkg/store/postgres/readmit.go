@@ -10,15 +10,15 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/registry"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // A failover or a restore can take the database back to a state that would have been refused at a start. Both look like
 // a restart, so every new run of the server is checked before its first connection is used.
 
 // Readmit checks a database through a passive connection of its own.
-type Readmit func(context.Context, tables.Store, registry.MigrationRegistry) error
+type Readmit func(context.Context, tables.Store, store.MigrationRegistry) error
 
 // readmitTimeout limits the check, because the pool sets no deadline while it prepares a connection.
 const readmitTimeout = 30 * time.Second

@@ -10,11 +10,10 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/recount"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
-var _ recount.Recounts = (*Store)(nil)
+var _ store.Recounts = (*Store)(nil)
 
 const (
 	recountNotePrefix = "recount "
@@ -33,8 +32,8 @@ on conflict (name) do update set text = excluded.text where n.text = $3::text`
 	dropRecountsSQL = "delete from likectl_notes where starts_with(name, '" + recountNotePrefix + "') or starts_with(name, '" + restartNotePrefix + "')"
 )
 
-// Recount implements [recount.Recounts].
-func (s *Store) Recount(ctx context.Context, topic string) (state recount.Recount, err error) {
+// Recount implements [store.Recounts].
+func (s *Store) Recount(ctx context.Context, topic string) (state store.Recount, err error) {
 	var now record
 	var text string
 	err = s.smallRead(ctx, "read the state of the recount", func(ctx context.Context) error {
@@ -44,9 +43,9 @@ func (s *Store) Recount(ctx context.Context, topic string) (state recount.Recoun
 		return state, err
 	}
 	if text != "" && json.Unmarshal([]byte(text), &state) != nil {
-		state = recount.Recount{Incomplete: true}
+		state = store.Recount{Incomplete: true}
 	}
-	state.Source = recount.RecountSource{Server: now.started, Text: text, Epoch: state.Epoch}
+	state.Source = store.RecountSource{Server: now.started, Text: text, Epoch: state.Epoch}
 	if state.Epoch != now.epoch() {
 		state.Starts, err = s.startsBetween(ctx, topic, state.Epoch, now.epoch())
 		state.Epoch = now.epoch()
@@ -55,7 +54,7 @@ func (s *Store) Recount(ctx context.Context, topic string) (state recount.Recoun
 }
 
 // startsBetween returns the server starts that have led from one epoch to another. from is 0 if no state was stored yet.
-func (s *Store) startsBetween(ctx context.Context, topic string, from, to likes.Epoch) (starts []recount.DatabaseStart, _ error) {
+func (s *Store) startsBetween(ctx context.Context, topic string, from, to likes.Epoch) (starts []store.DatabaseStart, _ error) {
 	type row struct {
 		epoch likes.Epoch
 		text  string
@@ -74,11 +73,11 @@ func (s *Store) startsBetween(ctx context.Context, topic string, from, to likes.
 		explained = r.epoch
 		beforeUpgrade := from == 0 && !note.Recount
 		if offsets := note.Offsets[topic]; offsets != nil && !beforeUpgrade {
-			starts = append(starts, recount.DatabaseStart{At: startOf(r.epoch), Offsets: offsets})
+			starts = append(starts, store.DatabaseStart{At: startOf(r.epoch), Offsets: offsets})
 		}
 	}
 	if from != 0 && timeline(explained) != timeline(to) {
-		starts = append(starts, recount.DatabaseStart{At: startOf(to)})
+		starts = append(starts, store.DatabaseStart{At: startOf(to)})
 	}
 	return starts, nil
 }
@@ -89,8 +88,8 @@ func startOf(epoch likes.Epoch) time.Time {
 	return likes.ClockEpoch().Add(time.Duration(seconds) * time.Second)
 }
 
-// SaveRecount implements [recount.Recounts].
-func (s *Store) SaveRecount(ctx context.Context, topic string, state recount.Recount) error {
+// SaveRecount implements [store.Recounts].
+func (s *Store) SaveRecount(ctx context.Context, topic string, state store.Recount) error {
 	if len(state.Starts) > 0 { // the next read must list them again
 		state.Epoch = state.Source.Epoch
 	}
@@ -107,8 +106,8 @@ func (s *Store) SaveRecount(ctx context.Context, topic string, state recount.Rec
 	})
 }
 
-// CorrectCounts implements [recount.Recounts].
-func (s *Store) CorrectCounts(ctx context.Context, all []recount.Correction) (corrected []store.Key, err error) {
+// CorrectCounts implements [store.Recounts].
+func (s *Store) CorrectCounts(ctx context.Context, all []store.Correction) (corrected []store.Key, err error) {
 	err = s.transact(ctx, fmt.Sprintf("correct %d counters", len(all)), func(tx pgx.Tx) error {
 		corrected = nil
 		var meta int64

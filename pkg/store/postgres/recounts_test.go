@@ -7,10 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/recount"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 )
 
@@ -20,14 +19,14 @@ func TestEachStartIsListedUntilARecountIncludesIt(t *testing.T) {
 	ctx, r := t.Context(), newRaw(t, containers.SharedPostgres(t))
 	lease(t, r, 2)
 	require.NoError(t, r.Place(ctx, store.Placement{Topic: topic, Layout: shard.Layout{Partitions: 2, Stripes: 2}, Keyspace: "likes"}))
-	after := func(sql string) recount.Recount {
+	after := func(sql string) store.Recount {
 		execute(t, r.conn, sql)
 		postgres.CloseIdle(r.Store)
 		state, err := r.Recount(ctx, topic)
 		require.NoError(t, err)
 		return state
 	}
-	include := func(state recount.Recount) recount.Recount {
+	include := func(state store.Recount) store.Recount {
 		state.Update([]store.LogBounds{{First: 2, End: 20}, {End: 30}}, func(partition int) bool { return partition == 0 })
 		require.NoError(t, r.SaveRecount(ctx, topic, state))
 		return after("select")
@@ -40,13 +39,13 @@ func TestEachStartIsListedUntilARecountIncludesIt(t *testing.T) {
 	require.Empty(t, after("update likectl_meta set epoch = epoch + 1").Starts)
 
 	after("update likectl_log set next = 9;" + restart)
-	require.NoError(t, recount.EditRecount(ctx, r, topic, func(s *recount.Recount) { s.Repaired++ }))
+	require.NoError(t, store.EditRecount(ctx, r, topic, func(s *store.Recount) { s.Repaired++ }))
 	state = include(after("update likectl_log set next = 12;" + restart + ", server_timeline = null"))
-	require.Equal(t, []recount.RecountRange{{From: 9, To: 20}}, state.Ranges)
+	require.Equal(t, []store.RecountRange{{From: 9, To: 20}}, state.Ranges)
 
 	outdated := state
 	state = include(after("update likectl_log set next = 5;" + restart + ", server_id = server_id || '0'"))
-	require.Equal(t, []recount.RecountRange{{From: 5, To: 20}}, state.Ranges, "a restored dump")
+	require.Equal(t, []store.RecountRange{{From: 5, To: 20}}, state.Ranges, "a restored dump")
 	require.False(t, state.Incomplete)
 
 	outdated.Ranges = nil
@@ -55,7 +54,7 @@ func TestEachStartIsListedUntilARecountIncludesIt(t *testing.T) {
 	state.Source.Server--
 	require.ErrorIs(t, r.SaveRecount(ctx, topic, state), likes.ErrFenced, "the repairs were made on another server")
 
-	require.NoError(t, recount.InheritRecount(ctx, r, "next", topic))
+	require.NoError(t, store.InheritRecount(ctx, r, "next", topic))
 	next, err := r.Recount(ctx, "next")
 	require.NoError(t, err)
 	require.True(t, next.Incomplete)
@@ -64,7 +63,7 @@ func TestEachStartIsListedUntilARecountIncludesIt(t *testing.T) {
 		"expired records":          "update likectl_log set next = 1;" + restart,
 		"a restore without a note": "update likectl_meta set epoch = epoch + 1, history = history + 1",
 	} {
-		require.NoError(t, recount.EditRecount(ctx, r, topic, func(s *recount.Recount) { s.Incomplete = false }))
+		require.NoError(t, store.EditRecount(ctx, r, topic, func(s *store.Recount) { s.Incomplete = false }))
 		require.True(t, include(after(sql)).Incomplete, cause)
 	}
 	require.NoError(t, r.DropEdgeCounts(ctx))
@@ -88,7 +87,7 @@ func TestACorrectionAppliesOnceAndInItsEpoch(t *testing.T) {
 		return snap
 	}
 	correct := func(epoch likes.Epoch) []store.Key {
-		done, err := r.CorrectCounts(ctx, []recount.Correction{{Key: hot, By: -3, Epoch: epoch, Generation: 1}, {Key: missing, By: 5, Epoch: epoch}})
+		done, err := r.CorrectCounts(ctx, []store.Correction{{Key: hot, By: -3, Epoch: epoch, Generation: 1}, {Key: missing, By: 5, Epoch: epoch}})
 		require.NoError(t, err)
 		return done
 	}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"likectl/pkg/store/registry"
+	"likectl/pkg/store"
 )
 
-var _ registry.MigrationRegistry = (*Store)(nil)
+var _ store.MigrationRegistry = (*Store)(nil)
 
 // writerColumn returns an extra select column that sets likectl.writer to [Config.Writer]. The database uses that
 // setting to reject writers that a migration has excluded.
@@ -19,7 +19,7 @@ func (s *Store) writerColumn(local bool) string {
 	return fmt.Sprintf(", set_config('likectl.writer', %s, %t), set_config('likectl.announces', 'on', %[2]t)", literal(cmp.Or(s.writer, "any")), local)
 }
 
-// registryCall runs a statement for a [registry.MigrationRegistry] method. It skips the read queue, because delayed heartbeats
+// registryCall runs a statement for a [store.MigrationRegistry] method. It skips the read queue, because delayed heartbeats
 // would make an overloaded instance seem dead.
 func (s *Store) registryCall(ctx context.Context, what string, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
@@ -30,7 +30,7 @@ func (s *Store) registryCall(ctx context.Context, what string, f func(context.Co
 	return nil
 }
 
-// LoadMigration implements [registry.MigrationRegistry].
+// LoadMigration implements [store.MigrationRegistry].
 func (s *Store) LoadMigration(ctx context.Context) (record []byte, err error) {
 	err = s.registryCall(ctx, "read the state of migrations", func(ctx context.Context) error {
 		_, err := noRow(s.pool.QueryRow(ctx, "select record::text from likectl_migration where id").Scan(&record))
@@ -57,7 +57,7 @@ where m.version < excluded.version`
 	firstFenceWait, lastFenceWait = 30 * time.Millisecond, 2 * time.Second
 )
 
-// SaveMigration implements [registry.MigrationRegistry].
+// SaveMigration implements [store.MigrationRegistry].
 func (s *Store) SaveMigration(ctx context.Context, version int64, record []byte, writers []string) (saved bool, err error) {
 	for wait := firstFenceWait; ; wait += wait / 2 {
 		limited, cancel := context.WithTimeout(ctx, s.timeout)
@@ -88,7 +88,7 @@ insert into likectl_peers (name, state, heard)
 select $1::text, $2::text::json, clock_timestamp() where set_config('synchronous_commit', 'off', true) = 'off'
 on conflict (name) do update set state = excluded.state, heard = excluded.heard returning true`
 
-// Heartbeat implements [registry.MigrationRegistry].
+// Heartbeat implements [store.MigrationRegistry].
 func (s *Store) Heartbeat(ctx context.Context, name string, state []byte) error {
 	return s.registryCall(ctx, "list this instance", func(ctx context.Context) error {
 		return s.pool.QueryRow(ctx, heartbeatSQL, name, string(state)).Scan(new(bool))
@@ -99,11 +99,11 @@ const peersSQL = `
 select name, state::text, greatest(clock_timestamp() - heard, '0') from likectl_peers
 where heard > clock_timestamp() - $1::interval order by name collate "C"`
 
-// Peers implements [registry.MigrationRegistry].
-func (s *Store) Peers(ctx context.Context, forget time.Duration) (peers []registry.MigrationPeer, err error) {
+// Peers implements [store.MigrationRegistry].
+func (s *Store) Peers(ctx context.Context, forget time.Duration) (peers []store.MigrationPeer, err error) {
 	err = s.registryCall(ctx, "list the instances", func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
-			peers, err = pgx.CollectRows(rows, pgx.RowToStructByPos[registry.MigrationPeer])
+			peers, err = pgx.CollectRows(rows, pgx.RowToStructByPos[store.MigrationPeer])
 			return err
 		}, peersSQL, forget)
 	})
@@ -114,7 +114,7 @@ const removePeerSQL = `
 delete from likectl_peers
 where name = $1::text or (heard < clock_timestamp() - interval '1 day' and state->>'spooled' is null and state->>'has_spool' is null)`
 
-// RemovePeer implements [registry.MigrationRegistry]. It also deletes the rows of instances that died long ago without a spool.
+// RemovePeer implements [store.MigrationRegistry]. It also deletes the rows of instances that died long ago without a spool.
 func (s *Store) RemovePeer(ctx context.Context, name string) error {
 	return s.registryCall(ctx, "remove an instance from the list", func(ctx context.Context) error {
 		return s.pool.transact(ctx, func(tx pgx.Tx) error {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // renewSQL is the heartbeat of an aggregator that still holds its fair number of partitions among those in $6. Otherwise

@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // momentSQL identifies the database, and tells how far its server has written or replayed the WAL.

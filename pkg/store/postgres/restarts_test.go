@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 )
 

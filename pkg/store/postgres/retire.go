@@ -6,8 +6,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // ScanEdges returns the registers that follow the given edge in key order, including unlikes. It also returns the

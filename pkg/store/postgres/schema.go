@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/internal/compat"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // The migration files and the version table have the format of the migration tool goose, but this package applies the
@@ -77,7 +77,7 @@ var steps = sync.OnceValue(func() (all []step) {
 		s := step{Migration: store.Migration{Name: path.Base(file)}, sql: string(text)}
 		version, _, _ := strings.Cut(s.Name, "_")
 		s.Version = number(version)
-		s.OldestCompatible = compat.DeclaredOldest(s.sql)
+		s.OldestCompatible = tables.DeclaredOldest(s.sql)
 		for _, m := range creates.FindAllStringSubmatch(s.sql, -1) {
 			if m[1] == "table" {
 				s.tables = append(s.tables, m[2])
@@ -180,7 +180,7 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	}
 	sql = withGrants(sql)
 	if next.OldestCompatible > 0 {
-		sql += ";" + createNotesSQL() + ";" + compat.RecordOldestSQL(next.Migration)
+		sql += ";" + createNotesSQL() + ";" + tables.RecordOldestSQL(next.Migration)
 	}
 
 	if err := interruptAutovacuum(ctx, on, next.sql); err != nil {
@@ -260,7 +260,7 @@ func appliedSteps(ctx context.Context, on session) (map[int64]time.Time, error) 
 	if err != nil {
 		return nil, err
 	}
-	if oldest := compat.OldestSchema(later); oldest > schemaVersion {
+	if oldest := tables.OldestSchema(later); oldest > schemaVersion {
 		return nil, newerSchemaError{version: version, oldest: oldest}
 	}
 	return applied, nil
@@ -281,12 +281,12 @@ func laterSteps(ctx context.Context, on session, applied map[int64]time.Time) ([
 	if !isNewer(applied) {
 		return nil, nil
 	}
-	rows, err := on.Query(ctx, compat.LaterMigrationsSQL(schemaVersion))
+	rows, err := on.Query(ctx, tables.LaterMigrationsSQL(schemaVersion))
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	return compat.ScanMigrations(rows)
+	return tables.ScanMigrations(rows)
 }
 
 func pendingSteps(applied map[int64]time.Time) []step {

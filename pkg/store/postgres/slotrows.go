@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 var _ store.SlotRows = (*Store)(nil)

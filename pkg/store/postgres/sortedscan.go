@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const (

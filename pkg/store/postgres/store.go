@@ -21,7 +21,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres/internal/connstring"
-	"likectl/pkg/userhash"
 )
 
 // Store keeps edges and counters in one Postgres database.
@@ -32,10 +31,10 @@ type Store struct {
 	writer       string
 	place        string
 	cached       bool
-	replica      bool                                 // true if the store only reads, and may use a standby
-	hosts        int                                  // number of hosts in the DSN
-	key          atomic.Pointer[userhash.UserHashKey] // user hash key; nil until the startup checks pass
-	timeout      time.Duration                        // time limit for one call, including its retries
+	replica      bool                              // true if the store only reads, and may use a standby
+	hosts        int                               // number of hosts in the DSN
+	key          atomic.Pointer[store.UserHashKey] // user hash key; nil until the startup checks pass
+	timeout      time.Duration                     // time limit for one call, including its retries
 	server       serverClock
 	history      histories
 	hostRotation hostRotation
@@ -208,7 +207,7 @@ func (s *Store) inspectOn(ctx context.Context, c Config, conn session) error {
 		return err
 	}
 
-	var key userhash.UserHashKey
+	var key store.UserHashKey
 	if err := conn.QueryRow(ctx, "select user_hash_key from likectl_meta").Scan((*[16]byte)(&key)); err != nil {
 		return fmt.Errorf("read likectl_meta: %w", err)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // SampleKeys returns the keys of about n rows from random pages of a table.

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
-	"likectl/pkg/userhash"
+	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Tables returns a view of the store that reads and writes raw table rows.
@@ -298,14 +298,14 @@ func upsertSQL(t *tables.Table, rows []tables.Row, onConflict string) (string, [
 	return fmt.Sprintf("insert into %s as t (%s) select %s from %s on conflict (%s) do %s", t.Name, columns, values, from, tables.Names("", t.KeyColumns()), onConflict), args
 }
 
-func (ts tableStore) HashKey(ctx context.Context) (key userhash.UserHashKey, err error) {
+func (ts tableStore) HashKey(ctx context.Context) (key store.UserHashKey, err error) {
 	err = ts.read(ctx, "read the user hash key", func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, "select user_hash_key from likectl_meta").Scan((*[16]byte)(&key))
 	})
 	return key, err
 }
 
-func (ts tableStore) Adopt(ctx context.Context, key userhash.UserHashKey) error {
+func (ts tableStore) Adopt(ctx context.Context, key store.UserHashKey) error {
 	err := ts.s.transact(ctx, "set the user hash key", func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, "update likectl_meta set user_hash_key = $1::uuid, epoch = greatest(epoch + 1, $2::bigint)",
 			[16]byte(key), int64(time.Since(likes.ClockEpoch()).Seconds()))

@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // transact runs f in a transaction, and retries while that is safe.

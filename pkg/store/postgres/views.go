@@ -8,8 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/ids"
-	"likectl/pkg/store/internal/views"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // namesByText lets the views find a text id's key, which likectl itself computes. A hash index stays small with long ids.
@@ -53,14 +52,14 @@ from pg_attribute where attrelid in (to_regclass('likectl_likes'), to_regclass('
 
 func viewsSQL(schema string, text ids.Text) string {
 	parts := fmt.Sprintf("likectl_view_parts(%t, %t)", text.Users, text.Items)
-	d := views.ViewDialect{
+	d := tables.ViewDialect{
 		Parts: parts, OrderedJoin: "join", Broad: "%s", Narrow: "%s", Usable: "exists (select from " + parts + ")",
 		LikedAt: "case when e.liked_at <= '2020-01-01 00:00:00Z' or e.liked_at >= '2020-01-01 00:00:01Z' then e.liked_at end", // see likes.Member.Dated
 	}
-	refusal := views.ViewRefusalSQL("closed",
+	refusal := tables.ViewRefusalSQL("closed",
 		`(profile->>'tier')::int > 2 or exists (select from likectl_placements) or exists (select from likectl_slots where cluster > 0 or btrim(home, '\x00') <> '')`,
 		"not profile->'text_ids' @> jsonb_build_object('users', text_users, 'items', text_items)")
-	return fmt.Sprintf(viewPartsSQL, schema, refusal, views.ViewPartsSQL(configuredSQL)) +
+	return fmt.Sprintf(viewPartsSQL, schema, refusal, tables.ViewPartsSQL(configuredSQL)) +
 		"create or replace view likectl_counts as" + d.Counts(text) + "; create or replace view likectl_likes as" + d.Likes(text) +
 		"; create or replace view likectl_items as" + d.Items(text)
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // The shards of a hot counter have hash tags that spread them evenly over the slots of a Redis Cluster. Masters own

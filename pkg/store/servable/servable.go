@@ -10,17 +10,17 @@ import (
 	"encoding/json"
 
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/identity"
-	"likectl/pkg/store/profile"
-	"likectl/pkg/store/registry"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Store is a service's first database.
 type Store struct {
 	Tables tables.Store
 	// Instances is nil if the other instances need not be checked.
-	Instances registry.MigrationRegistry
+	Instances store.MigrationRegistry
 }
 
 // Process describes the process that asks. The zero value is a command.
@@ -50,7 +50,7 @@ func checkIdentity(ctx context.Context, s Store, p Process) error {
 	if p.Identity == "" {
 		return nil
 	}
-	found, err := identity.Identity(ctx, s.Tables)
+	found, err := datadir.Identity(ctx, s.Tables)
 	if err != nil || found == p.Identity {
 		return err
 	}
@@ -83,7 +83,7 @@ func checkTier(ctx context.Context, s Store, p Process) error {
 		return nil
 	}
 
-	peers, err := s.Instances.Peers(ctx, registry.ForgetAfter)
+	peers, err := s.Instances.Peers(ctx, store.ForgetAfter)
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func checkTier(ctx context.Context, s Store, p Process) error {
 		}
 		switch {
 		case peer.Name == p.Name:
-		case isBelow(p.Tier, other.Tier) && peer.Silent < registry.SilentAfter:
+		case isBelow(p.Tier, other.Tier) && peer.Silent < store.SilentAfter:
 			return errLowerTier(p.Tier, other.Tier)
 		case isBelow(other.Tier, p.Tier) && isBelow(recorded.Tier, p.Tier): // a silent instance may only be cut off
 			return errBesideLowerTier(p.Tier, other.Tier, peer.Name)

@@ -6,7 +6,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 // The two paging queries read in primary key order, so they need no sort and can stop at the limit. The counters table

@@ -10,8 +10,7 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Blocks, follows and topics are passed as one JSON parameter, so that the same statement works for any number of rows.
@@ -35,14 +34,14 @@ func bulkPairs(table, columns, values, condition string) []statement {
 	}
 }
 
-var bulkStatements = map[bulk.CatalogTable][]statement{
-	bulk.BlocksTable: slices.Concat(bulkPairs("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0"),
+var bulkStatements = map[store.CatalogTable][]statement{
+	store.BlocksTable: slices.Concat(bulkPairs("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0"),
 		bulkPairs("item_blocks", "item_type, item_id, blocked_id", "type, item, target", "usr = 0")),
-	bulk.FollowsTable: bulkPairs("follows", "follower_id, followee_id", "usr, target", "true"),
+	store.FollowsTable: bulkPairs("follows", "follower_id, followee_id", "usr, target", "true"),
 }
 
-// WriteCatalog implements [bulk.CatalogWriter].
-func (s *Store) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (result bulk.CatalogResult, err error) {
+// WriteCatalog implements [store.CatalogWriter].
+func (s *Store) WriteCatalog(ctx context.Context, b store.CatalogBatch) (result store.CatalogResult, err error) {
 	rows, err := b.Fold()
 	if err != nil {
 		return result, err
@@ -54,8 +53,8 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (result b
 		}
 		changed := map[tables.Row]bool{}
 		notWidened := 0
-		if b.Table == bulk.ItemsTable {
-			keys := tables.Map(rows, func(r bulk.CatalogRow) likes.Item { return r.Item })
+		if b.Table == store.ItemsTable {
+			keys := tables.Map(rows, func(r store.CatalogRow) likes.Item { return r.Item })
 			items, err := w.changeItems(ctx, keys, func(i int, stored visibility.Item) store.ItemChange {
 				row, narrowed := b.Narrow(rows[i], stored)
 				if narrowed {
@@ -84,8 +83,8 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.CatalogBatch) (result b
 	return result, err
 }
 
-// itemChange returns the change of an item's row; see [bulk.CatalogResult] for owners who are erased or merged.
-func itemChange(r bulk.CatalogRow, erased, merged []likes.UserID) store.ItemChange {
+// itemChange returns the change of an item's row; see [store.CatalogResult] for owners who are erased or merged.
+func itemChange(r store.CatalogRow, erased, merged []likes.UserID) store.ItemChange {
 	change := r.ItemChange()
 	switch {
 	case r.Stores(merged):
@@ -97,7 +96,7 @@ func itemChange(r bulk.CatalogRow, erased, merged []likes.UserID) store.ItemChan
 }
 
 // runBulk runs statements that begin with bulkRows, and adds the keys that they return to changed.
-func (c *conn) runBulk(ctx context.Context, statements []statement, rows []bulk.CatalogRow, erased []likes.UserID, changed map[tables.Row]bool) error {
+func (c *conn) runBulk(ctx context.Context, statements []statement, rows []store.CatalogRow, erased []likes.UserID, changed map[tables.Row]bool) error {
 	if len(statements) == 0 {
 		return nil
 	}

@@ -6,7 +6,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/pages"
 )
 
 // The indexes have the counter before the item. To read all counters of an item, these queries step from each counter
@@ -46,11 +45,11 @@ type reaction struct {
 }
 
 // to returns the edges to some items.
-func (r reactions) to(items []likes.Item) (found []pages.PageEdge) {
+func (r reactions) to(items []likes.Item) (found []store.PageEdge) {
 	for _, e := range r.edges {
 		for i, item := range items {
 			if e.Item == item {
-				found = append(found, pages.PageEdge{Register: e.Register, Counter: e.Counter, At: i})
+				found = append(found, store.PageEdge{Register: e.Register, Counter: e.Counter, At: i})
 			}
 		}
 	}
@@ -72,20 +71,20 @@ func (c *conn) reactionsOf(ctx context.Context, user likes.UserID) (r reactions,
 }
 
 // edgesTo reads a user's edges to some items.
-func (c *conn) edgesTo(ctx context.Context, user likes.UserID, items []likes.Item) (found []pages.PageEdge, err error) {
+func (c *conn) edgesTo(ctx context.Context, user likes.UserID, items []likes.Item) (found []store.PageEdge, err error) {
 	err = c.queryItems(ctx, selectEdgesTo, []int64{int64(user)}, items, func(at int, v []driver.Value) {
-		found = append(found, pages.PageEdge{Register: register(v[1], v[2], v[3]), Counter: likes.Counter(number(v[0])), At: at})
+		found = append(found, store.PageEdge{Register: register(v[1], v[2], v[3]), Counter: likes.Counter(number(v[0])), At: at})
 	})
 	return found, err
 }
 
 // countsOf reads all stored counts of each item.
-func (c *conn) countsOf(ctx context.Context, items []likes.Item) ([][]pages.PageCount, error) {
-	counts := make([][]pages.PageCount, len(items))
+func (c *conn) countsOf(ctx context.Context, items []likes.Item) ([][]store.PageCount, error) {
+	counts := make([][]store.PageCount, len(items))
 	err := c.queryItems(ctx, selectCountsOf, nil, items, func(at int, v []driver.Value) {
 		version := likes.CountVersion{Epoch: likes.Epoch(number(v[3])), N: number(v[2])}
 		row := store.CountRow{N: number(v[1]), Version: version}
-		counts[at] = append(counts[at], pages.PageCount{CountRow: row, Counter: likes.Counter(number(v[0]))})
+		counts[at] = append(counts[at], store.PageCount{CountRow: row, Counter: likes.Counter(number(v[0]))})
 	})
 	return counts, err
 }

@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const (

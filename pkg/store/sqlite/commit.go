@@ -7,8 +7,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/userhash"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 const (
@@ -69,7 +68,7 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	})
 }
 
-func (b *batch) commit(ctx context.Context, w *conn, key userhash.UserHashKey, f erasedFilter, c store.Commit, out []store.Written) error {
+func (b *batch) commit(ctx context.Context, w *conn, key store.UserHashKey, f erasedFilter, c store.Commit, out []store.Written) error {
 	b.edges, b.old = b.edges[:0], b.old[:0]
 	for _, write := range c.Writes {
 		b.edges = append(b.edges, write.Edge)

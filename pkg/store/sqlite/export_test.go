@@ -3,7 +3,7 @@ package sqlite
 import (
 	"context"
 
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Within calls a function inside a transaction that writes.

@@ -16,8 +16,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/pages"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/longtest"
 )
 
@@ -117,7 +116,7 @@ func (h *history) user(r *rand.Rand) likes.UserID {
 	return likes.UserID(h.firstUser.Load() + r.Int64N(historyUsers))
 }
 
-func (h *history) page(r *rand.Rand) *pages.PageQuery {
+func (h *history) page(r *rand.Rand) *store.PageQuery {
 	items := make([]likes.Item, 1+r.IntN(4))
 	for i := range items {
 		items[i] = post(1 + r.Int64N(historyItems))
@@ -147,14 +146,14 @@ func (h *history) model() porcupine.Model {
 	}
 }
 
-func (h *history) read(ctx context.Context, queries ...*pages.PageQuery) {
+func (h *history) read(ctx context.Context, queries ...*store.PageQuery) {
 	began := h.clock.Add(1)
-	out := make([]pages.PageResult, len(queries))
+	out := make([]store.PageResult, len(queries))
 	if err := h.s.ReadPages(ctx, queries, out); err != nil {
 		h.t.Error(err)
 	}
 	h.record(began, func(file rowSet) bool {
-		return slices.EqualFunc(queries, out, func(q *pages.PageQuery, r pages.PageResult) bool { return maps.Equal(file.of(q), rowsOf(q, r)) })
+		return slices.EqualFunc(queries, out, func(q *store.PageQuery, r store.PageResult) bool { return maps.Equal(file.of(q), rowsOf(q, r)) })
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/internal/compat"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Inspection describes the health of a database file.
@@ -43,7 +43,7 @@ func Inspect(ctx context.Context, path string) (found Inspection, err error) {
 			found.Schema, found.Bytes, found.Unused = number(v[1]), number(v[2]), number(v[3])
 		})
 		if err == nil && found.Schema > found.Known {
-			oldest := statementf("SELECT max(oldest) FROM (%s)", compat.LaterMigrationsSQL(found.Known))
+			oldest := statementf("SELECT max(oldest) FROM (%s)", tables.LaterMigrationsSQL(found.Known))
 			err = c.query(ctx, oldest, 1, func(v []driver.Value) { found.OldestCompatible = number(v[0]) })
 		}
 		err = errors.Join(err, c.close())

@@ -6,7 +6,7 @@ import (
 
 	"likectl/pkg/base/cache/capped"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/pages"
+	"likectl/pkg/store"
 )
 
 // memory keeps the counts of items and the edges of users that [Store.ReadPages] has read. Its entries have no
@@ -20,7 +20,7 @@ import (
 type memory struct {
 	mu       sync.RWMutex
 	revision revision
-	counts   memoryTable[likes.Item, []pages.PageCount]
+	counts   memoryTable[likes.Item, []store.PageCount]
 	users    memoryTable[likes.UserID, reactions]
 }
 
@@ -41,7 +41,7 @@ func (w *writeSet) reset() { *w = writeSet{items: w.items[:0], users: w.users[:0
 const weightBytes = 64
 
 func newMemory(size cacheSizes) *memory {
-	weighCounts := func(counts []pages.PageCount) int { return 1 + len(counts) }
+	weighCounts := func(counts []store.PageCount) int { return 1 + len(counts) }
 	weighUser := func(r reactions) int { return 1 + len(r.edges) }
 	m := &memory{}
 	m.counts.entries = capped.New[likes.Item](int(size.counts/weightBytes), weighCounts)

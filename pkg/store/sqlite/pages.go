@@ -4,20 +4,20 @@ import (
 	"context"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/pages"
+	"likectl/pkg/store"
 )
 
-var _ pages.PageReader = (*Store)(nil)
+var _ store.PageReader = (*Store)(nil)
 
-// IndexedByItem implements [pages.PageReader]. The indexes that every file has are enough.
+// IndexedByItem implements [store.PageReader]. The indexes that every file has are enough.
 func (s *Store) IndexedByItem(context.Context) bool { return true }
 
 // PagesInMemory tells tier 1 that ReadPages is the cheapest way to read even a single count.
 func (s *Store) PagesInMemory() bool { return true }
 
-// ReadPages implements [pages.PageReader]. It answers from memory, and reads only the missing entries from the file. It
+// ReadPages implements [store.PageReader]. It answers from memory, and reads only the missing entries from the file. It
 // includes every acknowledged write of this store, but can lack another program's edit for a quarter of a second.
-func (s *Store) ReadPages(ctx context.Context, queries []*pages.PageQuery, out []pages.PageResult) error {
+func (s *Store) ReadPages(ctx context.Context, queries []*store.PageQuery, out []store.PageResult) error {
 	const op = "read counts and reactions"
 	if err := s.usable(ctx, op); err != nil {
 		return err
@@ -57,14 +57,14 @@ const (
 // itemPart is the counts of one item in a result.
 type itemPart struct {
 	item   likes.Item
-	counts *[]pages.PageCount
+	counts *[]store.PageCount
 	source source
 }
 
 // userPart is the edges in one result.
 type userPart struct {
-	query     *pages.PageQuery
-	edges     *[]pages.PageEdge
+	query     *store.PageQuery
+	edges     *[]store.PageEdge
 	reactions reactions
 	source    source
 	// fresh means that reactions was read from the file.
@@ -80,14 +80,14 @@ type pageRead struct {
 	users []userPart
 }
 
-func newPageRead(m *memory, queries []*pages.PageQuery, out []pages.PageResult) pageRead {
+func newPageRead(m *memory, queries []*store.PageQuery, out []store.PageResult) pageRead {
 	items := 0
 	for _, q := range queries {
 		items += len(q.CountsOf)
 	}
 	p := pageRead{memory: m, items: make([]itemPart, 0, items), users: make([]userPart, 0, len(queries))}
 	for n, q := range queries {
-		out[n] = pages.PageResult{Counts: make([][]pages.PageCount, len(q.CountsOf))}
+		out[n] = store.PageResult{Counts: make([][]store.PageCount, len(q.CountsOf))}
 		for i, item := range q.CountsOf {
 			p.items = append(p.items, itemPart{item: item, counts: &out[n].Counts[i]})
 		}

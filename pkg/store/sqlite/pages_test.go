@@ -13,8 +13,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/pages"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/bubbletest"
 )
 
@@ -23,8 +22,8 @@ func TestARepeatedPageReadsNoRow(t *testing.T) {
 	likeAll(t, s, 1, posts(10))
 	q := pageOf(1, posts(20)...)
 	fileReads := func() (n int) {
-		out := make([]pages.PageResult, 1)
-		require.NoError(t, s.ReadPages(beforeQuery{ctx, func() { n++ }}, []*pages.PageQuery{q}, out))
+		out := make([]store.PageResult, 1)
+		require.NoError(t, s.ReadPages(beforeQuery{ctx, func() { n++ }}, []*store.PageQuery{q}, out))
 		require.Equal(t, scanFile(t, s).of(q), rowsOf(q, out[0]))
 		return n
 	}
@@ -43,7 +42,7 @@ func TestARepeatedPageReadsNoRow(t *testing.T) {
 	require.Zero(t, fileReads())
 
 	require.NoError(t, s.Close())
-	require.ErrorIs(t, s.ReadPages(ctx, []*pages.PageQuery{q}, make([]pages.PageResult, 1)), likes.ErrUnavailable)
+	require.ErrorIs(t, s.ReadPages(ctx, []*store.PageQuery{q}, make([]store.PageResult, 1)), likes.ErrUnavailable)
 }
 
 func TestPagesOfShortAndLongHistories(t *testing.T) {
@@ -129,8 +128,8 @@ func posts(n int) []likes.Item {
 	return items
 }
 
-func pageOf(user likes.UserID, items ...likes.Item) *pages.PageQuery {
-	return &pages.PageQuery{CountsOf: items, EdgesOf: items, User: user}
+func pageOf(user likes.UserID, items ...likes.Item) *store.PageQuery {
+	return &store.PageQuery{CountsOf: items, EdgesOf: items, User: user}
 }
 
 func likeAll(t *testing.T, s *Store, user likes.UserID, items []likes.Item) {
@@ -152,7 +151,7 @@ type rowValue struct {
 }
 
 // of returns the rows that a query asks for.
-func (all rowSet) of(q *pages.PageQuery) rowSet {
+func (all rowSet) of(q *store.PageQuery) rowSet {
 	rows := rowSet{}
 	for e, value := range all {
 		isCount := e.User == 0 && slices.Contains(q.CountsOf, e.Item)
@@ -164,7 +163,7 @@ func (all rowSet) of(q *pages.PageQuery) rowSet {
 	return rows
 }
 
-func rowsOf(q *pages.PageQuery, r pages.PageResult) rowSet {
+func rowsOf(q *store.PageQuery, r store.PageResult) rowSet {
 	rows := rowSet{}
 	for i, counts := range r.Counts {
 		for _, c := range counts {
@@ -177,9 +176,9 @@ func rowsOf(q *pages.PageQuery, r pages.PageResult) rowSet {
 	return rows
 }
 
-func mustRead(t *testing.T, s *Store, q *pages.PageQuery) rowSet {
-	out := make([]pages.PageResult, 1)
-	require.NoError(t, s.ReadPages(t.Context(), []*pages.PageQuery{q}, out))
+func mustRead(t *testing.T, s *Store, q *store.PageQuery) rowSet {
+	out := make([]store.PageResult, 1)
+	require.NoError(t, s.ReadPages(t.Context(), []*store.PageQuery{q}, out))
 	return rowsOf(q, out[0])
 }
 

@@ -9,8 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
-	"likectl/pkg/userhash"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const (
@@ -69,7 +68,7 @@ func (s *Store) loadErasedFilter(ctx context.Context, w *conn) error {
 }
 
 // findErased sets b.erased for each write whose user has been erased.
-func (b *batch) findErased(ctx context.Context, w *conn, key userhash.UserHashKey, f erasedFilter) error {
+func (b *batch) findErased(ctx context.Context, w *conn, key store.UserHashKey, f erasedFilter) error {
 	b.erased = slices.Grow(b.erased[:0], len(b.edges))[:len(b.edges)]
 	clear(b.erased)
 	if len(f) == 0 {

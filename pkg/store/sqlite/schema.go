@@ -16,7 +16,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/internal/compat"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 //go:embed migrations/*.sql
@@ -66,7 +66,7 @@ func SchemaStatus(ctx context.Context, file string) ([]store.Migration, error) {
 func migrationOf(source *goose.Source, applied time.Time) store.Migration {
 	name := path.Base(source.Path)
 	text, _ := migrations.ReadFile("migrations/" + name) // the file is embedded
-	return store.Migration{Version: source.Version, Name: name, AppliedAt: applied, OldestCompatible: compat.DeclaredOldest(string(text))}
+	return store.Migration{Version: source.Version, Name: name, AppliedAt: applied, OldestCompatible: tables.DeclaredOldest(string(text))}
 }
 
 // schema is the schema of an open file.
@@ -87,7 +87,7 @@ func (s schema) recordPending(ctx context.Context) error {
 		if m.OldestCompatible == 0 {
 			continue
 		}
-		if _, err := s.db.ExecContext(ctx, string(createNotes)+";"+compat.RecordOldestSQL(m)); err != nil {
+		if _, err := s.db.ExecContext(ctx, string(createNotes)+";"+tables.RecordOldestSQL(m)); err != nil {
 			return err
 		}
 	}
@@ -95,12 +95,12 @@ func (s schema) recordPending(ctx context.Context) error {
 }
 
 func laterSteps(ctx context.Context, db *sql.DB, known int64) ([]store.Migration, error) {
-	rows, err := db.QueryContext(ctx, compat.LaterMigrationsSQL(known)) //nolint:rowserrcheck // compat.ScanMigrations checks it
+	rows, err := db.QueryContext(ctx, tables.LaterMigrationsSQL(known)) //nolint:rowserrcheck // tables.ScanMigrations checks it
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = rows.Close() }()
-	return compat.ScanMigrations(rows)
+	return tables.ScanMigrations(rows)
 }
 
 // withSchema opens the file, refuses a schema that needs a newer program, and runs fn.
@@ -127,7 +127,7 @@ func withSchema(ctx context.Context, file string, fn func(schema) error) (err er
 	if err == nil && current > known {
 		later, err = laterSteps(ctx, db, known)
 	}
-	if oldest := compat.OldestSchema(later); err == nil && oldest > known {
+	if oldest := tables.OldestSchema(later); err == nil && oldest > known {
 		return likes.Errorf(likes.ErrUnavailable, "the database %s has schema %d and this likectl knows up to %d: "+
 			"a newer version has written it; nothing was changed and its data is safe; run a version that knows schema %d or later",
 			file, current, known, oldest)

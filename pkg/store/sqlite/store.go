@@ -31,8 +31,7 @@ import (
 	"likectl/pkg/base/cache/memlimit"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/userhash"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 // minReaders is the minimum number of read connections. It lets other reads proceed during a slow scan, even on
@@ -51,7 +50,7 @@ type Store struct {
 	// outdated is the time of the last call of OutdateEdges, in Unix microseconds.
 	outdated atomic.Int64
 	// hashKey is the key with which the ids of erased users are hashed.
-	hashKey userhash.UserHashKey
+	hashKey store.UserHashKey
 	// erasedFilter is the filter of erased users. Only the holder of the write connection may use it.
 	erasedFilter erasedFilter
 	// batch holds reusable buffers. Only the holder of the write connection may use it.

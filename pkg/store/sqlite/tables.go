@@ -9,8 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
-	"likectl/pkg/userhash"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Tables returns a view of the store that reads and writes raw table rows.
@@ -198,9 +197,9 @@ func (c *conn) insertRows(ctx context.Context, t *tables.Table, rows []tables.Ro
 	return c.inChunks(t.Columns, rows, func(n int) error { return c.exec(ctx, put, n) })
 }
 
-func (ts tableStore) HashKey(context.Context) (userhash.UserHashKey, error) { return ts.s.hashKey, nil }
+func (ts tableStore) HashKey(context.Context) (store.UserHashKey, error) { return ts.s.hashKey, nil }
 
-func (ts tableStore) Adopt(ctx context.Context, key userhash.UserHashKey) error {
+func (ts tableStore) Adopt(ctx context.Context, key store.UserHashKey) error {
 	err := ts.s.write(ctx, "set the user hash key", func(ctx context.Context, w *conn) error {
 		w.bindBytes(slices.Clone(key[:]))
 		if err := w.exec(ctx, "UPDATE user_hash_key SET key = ?", 1); err != nil {

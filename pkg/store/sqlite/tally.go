@@ -8,7 +8,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 const (

@@ -6,8 +6,7 @@ import (
 	"fmt"
 
 	"likectl/pkg/ids"
-	"likectl/pkg/store/internal/views"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 const (
@@ -25,10 +24,10 @@ const (
 
 // SyncViews creates or updates the SQL views, and the index that they need.
 func (s *Store) SyncViews(ctx context.Context, text ids.Text) error {
-	refusal := views.ViewRefusalSQL("EXISTS (SELECT 1 FROM likectl_notes WHERE name = '"+tables.Closed+"')",
+	refusal := tables.ViewRefusalSQL("EXISTS (SELECT 1 FROM likectl_notes WHERE name = '"+tables.Closed+"')",
 		"json_extract("+profileNote+", '$.tier') > 2 OR EXISTS (SELECT 1 FROM likectl_placements)", "false")
 	// A view cannot raise an error, but the error for a bad JSON path quotes the path.
-	d := views.ViewDialect{Parts: "parts", Usable: "(SELECT json_extract('1', coalesce(" + refusal + ", '$')))", LikedAt: likedAtText}
+	d := tables.ViewDialect{Parts: "parts", Usable: "(SELECT json_extract('1', coalesce(" + refusal + ", '$')))", LikedAt: likedAtText}
 	// Without statistics or these hints, SQLite expects ten rows for each counter, and reads them all.
 	d.OrderedJoin, d.Broad, d.Narrow = "cross join", "likelihood(%s, 0.5)", "likelihood(%s, 0.00001)"
 	return s.write(ctx, "create the views", func(ctx context.Context, w *conn) error {
@@ -38,7 +37,7 @@ func (s *Store) SyncViews(ctx context.Context, text ids.Text) error {
 		}
 		for name, query := range map[string]string{"likectl_counts": d.Counts(text), "likectl_likes": d.Likes(text), "likectl_items": d.Items(text)} {
 			if err == nil {
-				err = w.replaceView(ctx, name, fmt.Sprintf("WITH parts AS MATERIALIZED (%s)%s", views.ViewPartsSQL(selectConfigured), query))
+				err = w.replaceView(ctx, name, fmt.Sprintf("WITH parts AS MATERIALIZED (%s)%s", tables.ViewPartsSQL(selectConfigured), query))
 			}
 		}
 		return err

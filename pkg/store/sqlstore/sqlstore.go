@@ -9,21 +9,19 @@ import (
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/listing"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/registry"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/slots"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 // Joined is one database, or several that are presented as one.
 type Joined interface {
-	clusters.DB
+	multidb.DB
 	store.Transfer
-	bulk.CatalogWriter
+	store.CatalogWriter
 	ids.Store
 	visibility.RowSource
 	visibility.Relations
@@ -31,7 +29,7 @@ type Joined interface {
 
 // Database is one Postgres or SQLite database.
 type Database interface {
-	clusters.Member
+	multidb.Member
 	store.Ledger
 	store.EventLedger
 	store.CountLedger
@@ -58,7 +56,7 @@ type Database interface {
 // Shared is a database that several processes use. Only Postgres implements it.
 type Shared interface {
 	Database
-	registry.MigrationRegistry
+	store.MigrationRegistry
 	slots.Database
 	store.SlotMover
 	store.TopicTurns

@@ -12,7 +12,7 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/fleet"
 	"likectl/testcontainers/support/longtest"

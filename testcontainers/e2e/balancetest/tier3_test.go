@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/client"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/e2e/balancetest"
 	"likectl/testcontainers/suites/tiertest"

@@ -12,10 +12,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/datadir"
 	"likectl/pkg/likectl"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/likepgx"
+	"likectl/pkg/store/datadir"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 )

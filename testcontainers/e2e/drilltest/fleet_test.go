@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/suites/tiertest"
 )
 

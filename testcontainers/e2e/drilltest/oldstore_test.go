@@ -16,7 +16,7 @@ import (
 	"likectl/benchmarks/harness/oldstore"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	harness "likectl/testcontainers/support/fleet"

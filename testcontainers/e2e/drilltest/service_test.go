@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	harness "likectl/testcontainers/support/fleet"

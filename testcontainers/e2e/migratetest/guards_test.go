@@ -11,12 +11,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/logrecord"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/shard"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/configtest"
 	"likectl/testcontainers/support/longtest"
@@ -30,7 +30,7 @@ func appendLike(t *testing.T, topic string, item likes.ItemID) {
 	log, err := kafka.Open(t.Context(), c)
 	require.NoError(t, err)
 	like := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: item}, User: 1}, Fixed: 1}
-	require.NoError(t, event.AppendTo(t.Context(), log, shard.Layout{Partitions: 4}, []likes.Mutation{like}, nil))
+	require.NoError(t, logrecord.AppendTo(t.Context(), log, shard.Layout{Partitions: 4}, []likes.Mutation{like}, nil))
 	require.NoError(t, log.Close())
 }
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlite"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/fleet"

@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/datadir"
 	"likectl/pkg/likectl"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/likesqlite"
+	"likectl/pkg/store/datadir"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 )

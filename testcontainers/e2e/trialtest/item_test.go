@@ -15,15 +15,14 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/memory"
 )
 
@@ -50,19 +49,19 @@ func TestEveryFieldOfAnItem(t *testing.T) {
 
 type catalog interface {
 	store.Catalog
-	bulk.CatalogWriter
+	store.CatalogWriter
 }
 
 // testWrites inserts and updates items, singly and in batches, and returns them. An empty change must keep every field.
 func testWrites(t *testing.T, c catalog) []visibility.Item {
 	inserted, updated := combinations(t, 1000), combinations(t, 2000)
 	bulkInserted, bulkUpdated := combinations(t, 3000), combinations(t, 4000)
-	write := func(rows []bulk.CatalogRow) {
-		_, err := c.WriteCatalog(t.Context(), bulk.CatalogBatch{Table: bulk.ItemsTable, Rows: rows})
+	write := func(rows []store.CatalogRow) {
+		_, err := c.WriteCatalog(t.Context(), store.CatalogBatch{Table: store.ItemsTable, Rows: rows})
 		require.NoError(t, err)
 	}
-	empty := func(item visibility.Item) bulk.CatalogRow { return bulk.CatalogRow{Item: item.Item} }
-	full := func(item visibility.Item) bulk.CatalogRow { return bulkRowOf(t, item) }
+	empty := func(item visibility.Item) store.CatalogRow { return store.CatalogRow{Item: item.Item} }
+	full := func(item visibility.Item) store.CatalogRow { return bulkRowOf(t, item) }
 	write(tables.Map(slices.Concat(updated, bulkUpdated), empty))
 
 	single := slices.Concat(inserted, updated)
@@ -163,11 +162,11 @@ func reimported(t *testing.T, from *sqlite.Store, written export.Format, read in
 		return from.Tables().Scan(ctx, tables.Named(table), after, tables.Page)
 	}
 	var file bytes.Buffer
-	_, err := export.Catalog(t.Context(), pages, bulk.ItemsTable, &file, export.Config{Format: written, Types: likes.DefaultItemTypes()})
+	_, err := export.Catalog(t.Context(), pages, store.ItemsTable, &file, export.Config{Format: written, Types: likes.DefaultItemTypes()})
 	require.NoError(t, err)
 	t.Logf("exported:\n%s", &file)
 
-	reader, err := ingest.OpenReader(&file, ingest.ReaderConfig{Format: read, Types: likes.DefaultItemTypes(), Table: bulk.ItemsTable})
+	reader, err := ingest.OpenReader(&file, ingest.ReaderConfig{Format: read, Types: likes.DefaultItemTypes(), Table: store.ItemsTable})
 	require.NoError(t, err)
 	to := memory.New()
 	work, err := ingest.NewImport(reader, to.Apply, ingest.DefaultConfig())
@@ -229,18 +228,18 @@ func postgresStore(t *testing.T) *postgres.Store {
 }
 
 // dividedStore spreads items over two databases.
-func dividedStore(t *testing.T) *clusters.Store {
+func dividedStore(t *testing.T) *multidb.Store {
 	var home shard.Map
 	for slot := 1; slot < len(home); slot += 2 {
 		home[slot] = 1
 	}
 	first, second := postgresStore(t), postgresStore(t)
 	require.NoError(t, slots.New([]store.SlotMaps{first, second}, store.SlotMap{Home: home}).Begin(t.Context()))
-	dbs := []clusters.Member{first, second}
+	dbs := []multidb.Member{first, second}
 	for _, db := range slots.CatalogOf(dbs) {
 		require.NoError(t, db.SetLayout(t.Context(), 0, tables.Layout{Version: 1, Home: home, Spread: true}))
 	}
-	all, err := clusters.New(home, dbs)
+	all, err := multidb.New(home, dbs)
 	require.NoError(t, err)
 	require.Equal(t, home, all.Layout(t.Context()).Home)
 	return all

@@ -10,8 +10,7 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // itemFields returns the names of an item's fields, without its key.
@@ -81,8 +80,8 @@ func changeOf(t *testing.T, item visibility.Item) store.ItemChange {
 	return copyFields(t, item, store.ItemChange{Item: item.Item})
 }
 
-func bulkRowOf(t *testing.T, item visibility.Item) bulk.CatalogRow {
-	return copyFields(t, item, bulk.CatalogRow{Item: item.Item, User: item.Owner}, "Owner")
+func bulkRowOf(t *testing.T, item visibility.Item) store.CatalogRow {
+	return copyFields(t, item, store.CatalogRow{Item: item.Item, User: item.Owner}, "Owner")
 }
 
 func factsOf(t *testing.T, item visibility.Item) visibility.Facts {

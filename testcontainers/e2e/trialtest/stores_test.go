@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/sqlstore"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 )
 
@@ -97,7 +97,7 @@ func TestEveryTableAndColumnIsDeclared(t *testing.T) {
 			table, _, _ := strings.Cut(column, ".")
 			return slices.Contains(tables.Local(), table) || column == "edges.was" // only a write's own result
 		})
-		require.ElementsMatch(t, declared, found, "the schema of %s differs from pkg/store/tables/declared.go", name)
+		require.ElementsMatch(t, declared, found, "the schema of %s differs from pkg/store/sqlstore/tables/declared.go", name)
 	}
 }
 

@@ -10,17 +10,16 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
 )
 
 // BulkStore is a store with all that [RunBulk] needs.
 type BulkStore interface {
-	bulk.CatalogWriter
+	store.CatalogWriter
 	store.Catalog
 	store.People
 }
 
-// RunBulk checks [bulk.CatalogWriter] on an empty store, against single writes to an empty reference.
+// RunBulk checks [store.CatalogWriter] on an empty store, against single writes to an empty reference.
 func RunBulk(t *testing.T, s BulkStore, reference store.Catalog) {
 	t.Helper()
 	t.Run("a batch equals its rows written one by one", func(t *testing.T) { bulkEqualsSingles(t, s, reference) })
@@ -33,54 +32,54 @@ func RunBulk(t *testing.T, s BulkStore, reference store.Catalog) {
 
 func bulkNeverWidens(t *testing.T, s BulkStore) {
 	item := likes.Item{Type: 3, ID: 88088}
-	open := bulk.CatalogRow{Level: visibility.Public, State: visibility.Live, HideCounts: new(false)}
-	closed := bulk.CatalogRow{Level: visibility.Followers, State: visibility.Hidden, HideCounts: new(true)}
+	open := store.CatalogRow{Level: visibility.Public, State: visibility.Live, HideCounts: new(false)}
+	closed := store.CatalogRow{Level: visibility.Followers, State: visibility.Hidden, HideCounts: new(true)}
 	for n, step := range []struct {
-		rows       []bulk.CatalogRow
+		rows       []store.CatalogRow
 		neverWiden bool
-		want       bulk.CatalogRow
+		want       store.CatalogRow
 		notWidened int
 	}{
-		{[]bulk.CatalogRow{open}, true, open, 0},
-		{[]bulk.CatalogRow{closed, open}, true, closed, 0},
-		{[]bulk.CatalogRow{open}, true, closed, 1},
-		{[]bulk.CatalogRow{{HideCounts: new(false)}}, true, closed, 1},
-		{[]bulk.CatalogRow{{User: 7, Topic: new("news")}}, true, closed, 0},
-		{[]bulk.CatalogRow{{User: 8}}, true, closed, 1},
-		{[]bulk.CatalogRow{{Level: visibility.Private, State: visibility.Live}}, true, bulk.CatalogRow{Level: visibility.Private, State: visibility.Hidden, HideCounts: new(true)}, 1},
-		{[]bulk.CatalogRow{closed, open}, false, open, 0},
+		{[]store.CatalogRow{open}, true, open, 0},
+		{[]store.CatalogRow{closed, open}, true, closed, 0},
+		{[]store.CatalogRow{open}, true, closed, 1},
+		{[]store.CatalogRow{{HideCounts: new(false)}}, true, closed, 1},
+		{[]store.CatalogRow{{User: 7, Topic: new("news")}}, true, closed, 0},
+		{[]store.CatalogRow{{User: 8}}, true, closed, 1},
+		{[]store.CatalogRow{{Level: visibility.Private, State: visibility.Live}}, true, store.CatalogRow{Level: visibility.Private, State: visibility.Hidden, HideCounts: new(true)}, 1},
+		{[]store.CatalogRow{closed, open}, false, open, 0},
 	} {
 		for i := range step.rows {
 			step.rows[i].Item = item
 		}
-		result, err := s.WriteCatalog(t.Context(), bulk.CatalogBatch{Table: bulk.ItemsTable, Rows: step.rows, NeverWiden: step.neverWiden})
+		result, err := s.WriteCatalog(t.Context(), store.CatalogBatch{Table: store.ItemsTable, Rows: step.rows, NeverWiden: step.neverWiden})
 		require.NoError(t, err)
 		require.Equal(t, step.notWidened, result.NotWidened, "step %d", n)
 
 		facts := bulkFacts(t, s, 0, item)[0]
 		require.NotEqualValues(t, 8, facts.Owner)
-		require.Equal(t, step.want, bulk.CatalogRow{Level: facts.Level, State: facts.State, HideCounts: &facts.HideCounts}, "step %d", n)
+		require.Equal(t, step.want, store.CatalogRow{Level: facts.Level, State: facts.State, HideCounts: &facts.HideCounts}, "step %d", n)
 	}
 }
 
 func bulkTopics(t *testing.T, s BulkStore) {
 	news, other, none := new("news"), new(`"é\`), new("")
 	for n, step := range []struct {
-		table   bulk.CatalogTable
+		table   store.CatalogTable
 		topics  []*string
 		changed int
 	}{
-		{bulk.ItemsTable, []*string{other, news, nil}, 1},
-		{bulk.ItemsTable, []*string{nil}, 0},
-		{bulk.Topics, []*string{news}, 0},
-		{bulk.Topics, []*string{other}, 1},
-		{bulk.ItemsTable, []*string{other}, 0},
-		{bulk.ItemsTable, []*string{none}, 1},
-		{bulk.Topics, []*string{none}, 0},
+		{store.ItemsTable, []*string{other, news, nil}, 1},
+		{store.ItemsTable, []*string{nil}, 0},
+		{store.Topics, []*string{news}, 0},
+		{store.Topics, []*string{other}, 1},
+		{store.ItemsTable, []*string{other}, 0},
+		{store.ItemsTable, []*string{none}, 1},
+		{store.Topics, []*string{none}, 0},
 	} {
-		b := bulk.CatalogBatch{Table: step.table}
+		b := store.CatalogBatch{Table: step.table}
 		for _, topic := range step.topics {
-			b.Rows = append(b.Rows, bulk.CatalogRow{Item: likes.Item{Type: 3, ID: 77077}, Topic: topic})
+			b.Rows = append(b.Rows, store.CatalogRow{Item: likes.Item{Type: 3, ID: 77077}, Topic: topic})
 		}
 		result, err := s.WriteCatalog(t.Context(), b)
 		require.NoError(t, err)
@@ -104,22 +103,22 @@ func bulkEqualsSingles(t *testing.T, s BulkStore, reference store.Catalog) {
 	items := []likes.Item{{Type: 1, ID: base + 1}, {Type: 2, ID: base + 1}, {Type: 1, ID: base + 2}, {Type: 1, ID: 3}}
 	users := []likes.UserID{0, 1, base + 1, base + 2}
 	for round := range 90 {
-		b := bulk.CatalogBatch{Table: []bulk.CatalogTable{bulk.ItemsTable, bulk.BlocksTable, bulk.FollowsTable}[round%3]}
+		b := store.CatalogBatch{Table: []store.CatalogTable{store.ItemsTable, store.BlocksTable, store.FollowsTable}[round%3]}
 		for len(b.Rows) < 6 {
-			r := bulk.CatalogRow{User: users[random.IntN(4)], Target: users[random.IntN(4)], Remove: random.IntN(3) > 0}
+			r := store.CatalogRow{User: users[random.IntN(4)], Target: users[random.IntN(4)], Remove: random.IntN(3) > 0}
 			var err error
 			switch item := items[random.IntN(4)]; b.Table {
-			case bulk.ItemsTable, bulk.Topics:
-				r = bulk.CatalogRow{Item: item, User: r.User, Level: visibility.Level(random.IntN(4)), State: visibility.State(random.IntN(4))}
+			case store.ItemsTable, store.Topics:
+				r = store.CatalogRow{Item: item, User: r.User, Level: visibility.Level(random.IntN(4)), State: visibility.State(random.IntN(4))}
 				r.HideCounts = []*bool{nil, &hide, &show}[random.IntN(3)]
 				r.Locked = []*bool{nil, new(true), new(false)}[random.IntN(3)]
 				_, _, err = reference.PutItem(ctx, r.ItemChange())
-			case bulk.BlocksTable:
+			case store.BlocksTable:
 				if r.User == 0 {
 					r.Item = item
 				}
 				_, err = reference.PutBlock(ctx, r.Block(), !r.Remove)
-			case bulk.FollowsTable:
+			case store.FollowsTable:
 				_, err = reference.PutFollow(ctx, r.Follow(), !r.Remove)
 			}
 			if b.Rows = append(b.Rows, r); err != nil {
@@ -143,14 +142,14 @@ func bulkErased(t *testing.T, s BulkStore) {
 	const gone = 99
 	item := likes.Item{Type: 1, ID: 50}
 	require.NoError(t, s.BeginErase(t.Context(), []likes.UserID{gone}, 0))
-	for table, rows := range map[bulk.CatalogTable][]bulk.CatalogRow{
-		bulk.ItemsTable:   {{Item: item, User: gone, Level: visibility.Private}, {Item: item, User: gone}},
-		bulk.BlocksTable:  {{Item: item, Target: gone}, {User: gone, Target: 7}, {User: 7, Target: 8}},
-		bulk.FollowsTable: {{User: 7, Target: gone}, {User: gone, Target: 7}, {User: 7, Target: 8}, {User: gone, Target: 8, Remove: true}},
+	for table, rows := range map[store.CatalogTable][]store.CatalogRow{
+		store.ItemsTable:   {{Item: item, User: gone, Level: visibility.Private}, {Item: item, User: gone}},
+		store.BlocksTable:  {{Item: item, Target: gone}, {User: gone, Target: 7}, {User: 7, Target: 8}},
+		store.FollowsTable: {{User: 7, Target: gone}, {User: gone, Target: 7}, {User: 7, Target: 8}, {User: gone, Target: 8, Remove: true}},
 	} {
-		result, err := s.WriteCatalog(t.Context(), bulk.CatalogBatch{Table: table, Rows: rows})
+		result, err := s.WriteCatalog(t.Context(), store.CatalogBatch{Table: table, Rows: rows})
 		require.NoError(t, err)
-		require.Equal(t, bulk.CatalogResult{Changed: 1, Erased: []int{0, 1}}, result, table)
+		require.Equal(t, store.CatalogResult{Changed: 1, Erased: []int{0, 1}}, result, table)
 	}
 	require.Equal(t, visibility.Facts{Known: true, Level: visibility.Private, State: visibility.Live}, bulkFacts(t, s, gone, item)[0])
 }
@@ -158,14 +157,14 @@ func bulkErased(t *testing.T, s BulkStore) {
 func bulkMergedOwner(t *testing.T, s BulkStore) {
 	const from, into = 70, 71
 	ctx, item := t.Context(), likes.Item{Type: 1, ID: 60}
-	b := bulk.CatalogBatch{Table: bulk.ItemsTable, Rows: []bulk.CatalogRow{{Item: item, User: from}}}
+	b := store.CatalogBatch{Table: store.ItemsTable, Rows: []store.CatalogRow{{Item: item, User: from}}}
 	_, err := s.WriteCatalog(ctx, b)
 	require.NoError(t, err)
 	require.NoError(t, s.BeginErase(ctx, []likes.UserID{from}, into))
 	for _, b.Rows[0].Level = range []visibility.Level{visibility.Followers, visibility.Private} { // during the merge, and after it
 		result, err := s.WriteCatalog(ctx, b)
 		require.NoError(t, err)
-		require.Equal(t, bulk.CatalogResult{Changed: 1, Erased: []int{0}}, result)
+		require.Equal(t, store.CatalogResult{Changed: 1, Erased: []int{0}}, result)
 		_, err = s.StepErase(ctx, from, store.MaxErase)
 		require.NoError(t, err)
 		require.Equal(t, visibility.Facts{Known: true, Owner: into, Level: b.Rows[0].Level, State: visibility.Live}, bulkFacts(t, s, 0, item)[0])
@@ -178,8 +177,8 @@ func bulkConcurrent(t *testing.T, s BulkStore) {
 		items[i] = likes.Item{Type: 3, ID: likes.ItemID(i + 1)}
 	}
 	var writers errgroup.Group
-	for _, row := range []bulk.CatalogRow{{User: 7}, {Level: visibility.Private}, {State: visibility.Hidden}} {
-		b := bulk.CatalogBatch{Table: bulk.ItemsTable}
+	for _, row := range []store.CatalogRow{{User: 7}, {Level: visibility.Private}, {State: visibility.Hidden}} {
+		b := store.CatalogBatch{Table: store.ItemsTable}
 		for _, i := range rand.Perm(len(items)) {
 			row.Item = items[i]
 			b.Rows = append(b.Rows, row)

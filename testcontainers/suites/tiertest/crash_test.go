@@ -9,7 +9,7 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/longtest"

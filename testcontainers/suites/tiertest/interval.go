@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // CheckCounts checks that every observed count was possible at some time between its call, minus the staleness, and

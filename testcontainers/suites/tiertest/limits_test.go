@@ -18,9 +18,9 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/ratelimit"
-	"likectl/pkg/datadir"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/version"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/memory"

@@ -12,23 +12,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/fold"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/sqlstore/outbox"
 	containers "likectl/testcontainers"
 )
 
 // Database is either SQL store.
 type Database interface {
 	changes.Database
-	clusters.DB
+	multidb.DB
 	store.Transfer
-	bulk.CatalogWriter
+	store.CatalogWriter
 	outbox.ListReader
 	Close() error
 }

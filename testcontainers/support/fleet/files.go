@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/datadir"
+	"likectl/pkg/store/datadir"
 )
 
 // WriteFile writes a configuration or another input, and returns its path.

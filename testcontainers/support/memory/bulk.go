@@ -5,21 +5,21 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/store/bulk"
+	"likectl/pkg/store"
 )
 
-// WriteCatalog implements [bulk.CatalogWriter].
-func (s *Service) WriteCatalog(_ context.Context, b bulk.CatalogBatch) (bulk.CatalogResult, error) {
+// WriteCatalog implements [store.CatalogWriter].
+func (s *Service) WriteCatalog(_ context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	rows, err := b.Fold()
 	if err != nil {
-		return bulk.CatalogResult{}, err
+		return store.CatalogResult{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	erased := slices.DeleteFunc(b.Users(), func(u likes.UserID) bool { return s.anyErased([]likes.UserID{u}) == nil })
 	result := b.Result(0, erased)
 	for _, r := range rows {
-		if b.Table == bulk.ItemsTable && r.Stores(erased) && s.erased[r.User].Merged {
+		if b.Table == store.ItemsTable && r.Stores(erased) && s.erased[r.User].Merged {
 			r.User = 0
 		}
 		r, narrowed := b.Narrow(r, s.catalog.items[r.Item])
@@ -33,13 +33,13 @@ func (s *Service) WriteCatalog(_ context.Context, b bulk.CatalogBatch) (bulk.Cat
 	return result, nil
 }
 
-func (c *catalog) write(table bulk.CatalogTable, r bulk.CatalogRow, erased bool) (changed bool) {
+func (c *catalog) write(table store.CatalogTable, r store.CatalogRow, erased bool) (changed bool) {
 	switch table {
-	case bulk.BlocksTable:
+	case store.BlocksTable:
 		return !erased && put(c.blocks, r.Block(), !r.Remove)
-	case bulk.FollowsTable:
+	case store.FollowsTable:
 		return !erased && put(c.follows, r.Follow(), !r.Remove)
-	case bulk.Topics:
+	case store.Topics:
 		if changed = r.Topic != nil && *r.Topic != c.topics[r.Item]; changed {
 			c.topics[r.Item] = *r.Topic
 		}
@@ -51,6 +51,6 @@ func (c *catalog) write(table bulk.CatalogTable, r bulk.CatalogRow, erased bool)
 			now.Owner = 0
 		}
 		c.items[r.Item] = now
-		return c.write(bulk.Topics, r, erased) || now != was
+		return c.write(store.Topics, r, erased) || now != was
 	}
 }

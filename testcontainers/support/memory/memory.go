@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/cursor"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/listing"
 )
 
 // epoch is constant, because a Service never fails over.
@@ -189,7 +189,7 @@ func (s *Service) reached(c likes.Counter, item likes.Item, seen []likes.Version
 
 // Likers implements [likes.Service].
 func (s *Service) Likers(_ context.Context, c likes.Counter, item likes.Item, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
-	after, err := cursor.ParseLikersCursor(cur, c, item)
+	after, err := listing.ParseLikersCursor(cur, c, item)
 	if err := cmp.Or(likes.CheckPage(c, limit), item.Validate(), err); err != nil {
 		return nil, "", err
 	}
@@ -199,12 +199,12 @@ func (s *Service) Likers(_ context.Context, c likes.Counter, item likes.Item, cu
 	if !more {
 		return page, "", nil
 	}
-	return page, cursor.LikersCursor(c, item, page[limit-1].Edge.User), nil
+	return page, listing.LikersCursor(c, item, page[limit-1].Edge.User), nil
 }
 
 // LikedBy implements [likes.Service].
 func (s *Service) LikedBy(_ context.Context, c likes.Counter, user likes.UserID, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
-	after, err := cursor.ParseLikedByCursor(cur, c, user)
+	after, err := listing.ParseLikedByCursor(cur, c, user)
 	if err := cmp.Or(likes.CheckPage(c, limit), likes.CheckUser(user), err); err != nil {
 		return nil, "", err
 	}
@@ -217,7 +217,7 @@ func (s *Service) LikedBy(_ context.Context, c likes.Counter, user likes.UserID,
 	if !more {
 		return page, "", nil
 	}
-	return page, cursor.LikedByCursor(c, user, page[limit-1].Edge.Item), nil
+	return page, listing.LikedByCursor(c, user, page[limit-1].Edge.Item), nil
 }
 
 // page returns the first liked edges that match the filter, in the given order. It also reports whether there are

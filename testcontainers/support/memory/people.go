@@ -8,7 +8,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/userhash"
 )
 
 // erasure is a store.Erasure plus the user's id. Real stores delete the id when the erasure finishes.
@@ -21,7 +20,7 @@ var _ store.People = (*Service)(nil)
 
 // HashUser implements [store.People]. A zero key suffices, since nothing is persisted.
 func (s *Service) HashUser(user likes.UserID) store.UserHash {
-	return userhash.UserHashKey{}.Hash(user)
+	return store.UserHashKey{}.Hash(user)
 }
 
 // BeginErase implements [store.People].

@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // Config is the same for the filters of all databases.

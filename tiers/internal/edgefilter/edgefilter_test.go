@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/suites/storetest"
 )
 
@@ -94,7 +94,7 @@ func (s *service) commit(es []likes.Edge, records int) {
 // begin logs likes, and adds them through an aggregator's filter; nil: one that cannot reach the cache.
 func (s *service) begin(f *Filter, es []likes.Edge) (absent []bool, committed func()) {
 	for _, e := range es {
-		require.NoError(s.t, event.AppendTo(s.t.Context(), s.log, s.filter.cfg.Layout, []likes.Mutation{{Op: likes.Set, Edge: e, Fixed: 1}}, nil))
+		require.NoError(s.t, logrecord.AppendTo(s.t.Context(), s.log, s.filter.cfg.Layout, []likes.Mutation{{Op: likes.Set, Edge: e, Fixed: 1}}, nil))
 	}
 	return f.Add(s.t.Context(), s.epoch, []store.Advance{{From: s.next, To: s.next + int64(len(es))}}, es)
 }

@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
 )
 
 const (
@@ -219,7 +219,7 @@ func Logged(ctx context.Context, log store.Log, partition int, from, to int64, v
 			if r.Offset >= to {
 				break
 			}
-			if e, err := event.Parse(r.Value); err == nil && e.Op != likes.Add { // an unreadable record is never applied
+			if e, err := logrecord.Parse(r.Value); err == nil && e.Op != likes.Add { // an unreadable record is never applied
 				visit(e.Mutation)
 			}
 		}

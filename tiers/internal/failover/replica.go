@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Replica reads from a replica, unless its follower refuses it or its circuit breaker is open.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"likectl/pkg/base/lifecycle"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // Promote splits a counter into shards. It returns false if the counter already had shards.

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sqlite"
 	"likectl/testcontainers/support/bubbletest"
 )

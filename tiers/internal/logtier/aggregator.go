@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/usersets"
 )

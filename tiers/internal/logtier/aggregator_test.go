@@ -12,10 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
@@ -180,7 +180,7 @@ func TestARefusedWindowIsDividedUntilTheCulpritIsFound(t *testing.T) {
 			if u == 12 {
 				// Fields that aggregators discard must still reach the dead letter.
 				m := parse(r)
-				r.Value = event.Append(nil, event.Of(m, likes.EventID{1, 15: 13}, "post", 5))
+				r.Value = logrecord.Append(nil, logrecord.Of(m, likes.EventID{1, 15: 13}, "post", 5))
 				culprit = r
 			}
 			s.log(partitionOf(1+u%4), r)

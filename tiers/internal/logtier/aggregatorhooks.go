@@ -3,8 +3,8 @@ package logtier
 import (
 	"time"
 
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // AggregatorHooks are optional callbacks for metrics. They may be called concurrently. Their cluster argument is the

@@ -58,7 +58,7 @@
 //   - monotone: An instance never returns a count older than one still in its
 //     in-process cache.
 //
-// Slots may move between databases while the service runs; see pkg/slots. An aggregator reads a database's slots whenever
+// Slots may move between databases while the service runs; see pkg/store/sharding/slots. An aggregator reads a database's slots whenever
 // it renews its leases, which saves its process that poll. An instance gets the slot map from the databases that it
 // queries.
 //

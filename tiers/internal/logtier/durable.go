@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // record is an operation encoded for the log.
@@ -29,7 +29,7 @@ type place struct {
 // recordOf encodes an operation as a log record.
 func (s *Service) recordOf(m *likes.Mutation, first, mayRepeat bool) record {
 	const most = 320
-	b := event.AppendKey(make([]byte, 0, most), m.Edge.Item)
+	b := logrecord.AppendKey(make([]byte, 0, most), m.Edge.Item)
 	n := len(b)
 	name := ""
 	if s.own.TypeName != nil {
@@ -39,10 +39,10 @@ func (s *Service) recordOf(m *likes.Mutation, first, mayRepeat bool) record {
 	if m.Op != likes.Add {
 		id = likes.NewEventID(s.Clock.Time())
 	}
-	e := event.Of(*m, id, name, s.own.Region)
+	e := logrecord.Of(*m, id, name, s.own.Region)
 	e.First = first && m.Op == likes.Set && s.Stripes == 0 // tiers with stripes do not use Event.First
 	e.MayRepeat = mayRepeat
-	b = event.Append(b, e)
+	b = logrecord.Append(b, e)
 	return record{partition: s.partitionOf(m), key: b[:n:n], value: b[n:]}
 }
 

@@ -7,10 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
+	"likectl/pkg/store/logrecord"
 )
 
 // Omit selects the protocol rules to disable.
@@ -93,7 +92,7 @@ var (
 
 // ParseEvent decodes the value of a record.
 func ParseEvent(value []byte) (likes.Mutation, error) {
-	e, err := event.Parse(value)
+	e, err := logrecord.Parse(value)
 	return e.Mutation, err
 }
 
@@ -163,7 +162,7 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 			}
 			for p, end := range ends {
 				if s.layout.Holds(home, c, p) {
-					l.Records += backlog.Unapplied(end, next[p])
+					l.Records += store.Unapplied(end, next[p])
 					l.Blind = l.Blind || !s.cacheTrusted(c, s.layout.GroupOf(p))
 				}
 			}

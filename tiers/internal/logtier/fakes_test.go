@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
 )

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/logtier"

@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // A partition's notes and announcements may be missing after a takeover, or after a window whose outcome was unknown. A new

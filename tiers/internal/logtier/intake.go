@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // held is a decoded log record that is waiting to be applied.
@@ -23,8 +23,8 @@ type held struct {
 	// mirrored means that the record was copied from another region's log. Its append time then says nothing about how
 	// far this region's own records have been applied.
 	mirrored bool
-	first    bool // see [event.Record.First]
-	repeats  bool // see [event.Record.MayRepeat]
+	first    bool // see [logrecord.Record.First]
+	repeats  bool // see [logrecord.Record.MayRepeat]
 }
 
 // intake reads one partition and buffers its uncommitted records for a lane. It
@@ -146,13 +146,13 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 
 // decode parses a record and reports whether it belongs to the given slots. For a record of another slot, it parses only
 // the key. An error means that the record is invalid, so a retry cannot help.
-func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (e event.Record, mine bool, reason error) {
+func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (e logrecord.Record, mine bool, reason error) {
 	item, err := parseKey(r.Key)
 	if err == nil && !of.Has(item) {
 		return e, false, nil
 	}
 	if err == nil {
-		e, err = event.RecordIn(p.layout, item, r.Value, partition)
+		e, err = logrecord.RecordIn(p.layout, item, r.Value, partition)
 	}
 	return e, err == nil, err
 }

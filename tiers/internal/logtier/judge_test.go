@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/support/simtest"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
+	"likectl/pkg/store/fold"
 )
 
 // lane applies a subset of the partitions to one database, one window at a time. Records that arrive during a commit form

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // lookBack is the number of log records that resumeOffset checks in each step. A striped log uses smaller steps, of

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/sharding/shard"
 )
 
 func TestATokenNamesItsPartitionInOneByte(t *testing.T) {

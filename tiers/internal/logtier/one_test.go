@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/logtier"
 )

@@ -7,10 +7,10 @@ import (
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/listing"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 )
 
 // Database is one of the databases that the slots are divided among.

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/cells"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // unpublished is a counter that may be stale in the cache, with the partition that must publish it.

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/listing"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/tiers/internal/logtier"
 )
 

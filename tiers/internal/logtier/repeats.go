@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"likectl/pkg/base/breaker"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
-	"likectl/tiers/internal/repeats"
+	"likectl/pkg/store/fold"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
-// mayRepeat reports whether a new like or unlike lacks the stored state of its edge; see [event.Record.MayRepeat].
+// mayRepeat reports whether a new like or unlike lacks the stored state of its edge; see [logrecord.Record.MayRepeat].
 func (o *operation) mayRepeat() bool {
 	if !o.needsTimestamp() {
 		return false
@@ -36,7 +36,7 @@ func (l *lane) correctUnread(ctx context.Context, writes []store.Write) error {
 	defer cancel()
 	stored := map[likes.Edge]likes.Register{}
 	unread := tables.Map(l.unread, func(i int) likes.Edge { return l.ops[i].Edge })
-	times, err := repeats.RepeatTimes(l.ops, unread, func(edges []likes.Edge, out []store.EdgeAt) error {
+	times, err := fold.RepeatTimes(l.ops, unread, func(edges []likes.Edge, out []store.EdgeAt) error {
 		err := l.guard.Do(ctx, func(ctx context.Context) error {
 			return l.db.EdgesAt(ctx, l.topic, edges, tables.Map(edges, l.layout.Partition), out)
 		})
@@ -51,7 +51,7 @@ func (l *lane) correctUnread(ctx context.Context, writes []store.Write) error {
 
 	if err == nil {
 		corrected := correctWrites(writes, l.overtake(stored), times)
-		err = event.AppendTo(ctx, l.backs.Log, l.layout, corrected, nil)
+		err = logrecord.AppendTo(ctx, l.backs.Log, l.layout, corrected, nil)
 	}
 	if err != nil { // hide the error's kind: no record is at fault, and the window is not applied
 		return likes.Errorf(likes.ErrUnavailable, "check the operations that were accepted without a read: %s", err.Error())

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/tiers/internal/logtier"
 )
 
@@ -53,7 +53,7 @@ func TestAClickWithoutItsReadWinsOverAStoredTimeAhead(t *testing.T) {
 			b.store(e, likes.Register{Liked: e != liked, Clock: ahead, LikedAt: time.Unix(1, 0).UTC()})
 		}
 		ofOtherInstance := []likes.Mutation{{Op: likes.Clear, Edge: afterRead, Fixed: ahead.Next()}}
-		require.NoError(t, event.AppendTo(t.Context(), b.Log, shard.Layout{Partitions: partitions}, ofOtherInstance, nil))
+		require.NoError(t, logrecord.AppendTo(t.Context(), b.Log, shard.Layout{Partitions: partitions}, ofOtherInstance, nil))
 
 		b.databaseAway(time.Hour)
 		for _, e := range []likes.Edge{unliked, twice, thenRead} {

@@ -11,7 +11,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/recount"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
 )
@@ -30,7 +29,7 @@ const recountRest = 10 * time.Second
 // restarts is what a database knows of its restarts.
 type restarts struct {
 	server  int64
-	starts  []recount.DatabaseStart
+	starts  []store.DatabaseStart
 	recount string
 }
 
@@ -59,7 +58,7 @@ func (r *run) rollBack(db *database) {
 	db.epoch = lost.epoch + 1
 	db.server = lost.server + 1
 	db.pauses = lost.pauses
-	start := recount.DatabaseStart{At: time.Now(), Offsets: map[int]int64{}}
+	start := store.DatabaseStart{At: time.Now(), Offsets: map[int]int64{}}
 	for p := range partitions {
 		start.Offsets[p] = db.shares[p].Next
 	}
@@ -73,23 +72,23 @@ func (r *run) rollBack(db *database) {
 	r.Say("database %d is back at %v", db.n, start.Offsets)
 }
 
-func (l countLedger) Recount(ctx context.Context, _ string) (state recount.Recount, err error) {
+func (l countLedger) Recount(ctx context.Context, _ string) (state store.Recount, err error) {
 	err = l.step(ctx, l.database, "read", func() error {
 		_ = json.Unmarshal([]byte(l.recount), &state) // it is empty at first
 		state.Starts = slices.Clone(l.starts)
-		state.Source = recount.RecountSource{Server: l.server, Text: l.recount}
+		state.Source = store.RecountSource{Server: l.server, Text: l.recount}
 		return nil
 	})
 	return state, err
 }
 
-func (l countLedger) SaveRecount(ctx context.Context, _ string, state recount.Recount) error {
+func (l countLedger) SaveRecount(ctx context.Context, _ string, state store.Recount) error {
 	text, err := json.Marshal(state)
 	if err != nil {
 		return err
 	}
 	return l.step(ctx, l.database, "write", func() error {
-		if state.Source != (recount.RecountSource{Server: l.server, Text: l.recount}) {
+		if state.Source != (store.RecountSource{Server: l.server, Text: l.recount}) {
 			return likes.ErrFenced
 		}
 		l.recount = string(text)
@@ -98,7 +97,7 @@ func (l countLedger) SaveRecount(ctx context.Context, _ string, state recount.Re
 	})
 }
 
-func (l countLedger) CorrectCounts(ctx context.Context, all []recount.Correction) ([]store.Key, error) {
+func (l countLedger) CorrectCounts(ctx context.Context, all []store.Correction) ([]store.Key, error) {
 	var corrected []store.Key
 	err := l.step(ctx, l.database, "write", func() error {
 		for _, c := range all {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
+	"likectl/pkg/store/listing"
 	"likectl/testcontainers/support/simtest"
 )
 

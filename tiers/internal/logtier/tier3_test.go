@@ -18,14 +18,14 @@ import (
 	"likectl/pkg/base/clock"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/configtest"
@@ -64,7 +64,7 @@ type process struct {
 	polls      atomic.Int64 // finished polls of the heartbeats and the changed counts
 	aggregator *logtier.Aggregator
 	dbs        []*postgres.Store
-	all        *clusters.Store
+	all        *multidb.Store
 	cells      *redis.Store
 	log, dead  *kafka.Log
 	spool      *spool.Spool
@@ -105,7 +105,7 @@ func (f servers) start(tb testing.TB, n int) *process {
 		Slots: even, Topic: f.topic, Clock: p.clock,
 		CacheGuard: &simtest.Guard{Limit: f.within(time.Second)}, LogGuard: &simtest.Guard{Limit: f.within(3 * time.Second)},
 	}
-	var all []clusters.Member
+	var all []multidb.Member
 	var maps []store.SlotMaps
 	for _, dsn := range f.dsns {
 		db, err := postgres.Open(ctx, postgres.Config{DSN: dsn, MaxConns: 8, Writers: 5, StatementTimeout: f.within(2 * time.Second), Cached: true})
@@ -124,7 +124,7 @@ func (f servers) start(tb testing.TB, n int) *process {
 		require.NoError(tb, follower.Begin(ctx))
 		b.Follow = follower
 	}
-	p.all, err = clusters.Following(follower, all)
+	p.all, err = multidb.Following(follower, all)
 	require.NoError(tb, err)
 	cfg := configtest.Redis(f.redis...)
 	cfg.Prefix, cfg.Timeout = f.prefix, f.within(200*time.Millisecond) // the machine of a test has other things to do

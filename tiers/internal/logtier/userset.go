@@ -8,8 +8,8 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/tiers/internal/usersets"
 )
 

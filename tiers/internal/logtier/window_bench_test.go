@@ -8,8 +8,8 @@ import (
 
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // nothing takes every window at once, and every put.

@@ -8,8 +8,8 @@ import (
 
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/support/simtest"
 )
 

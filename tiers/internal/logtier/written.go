@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // written holds a call's operations in the form that write observers expect.

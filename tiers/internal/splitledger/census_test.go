@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/testcontainers/support/longtest"
@@ -76,7 +76,7 @@ func (v *viral) call(ctx context.Context, do func()) error {
 		v.next[p]++
 		ms = append(ms, replayOf(e.Edge, e.Register))
 	}
-	return event.AppendTo(ctx, v.log, twoStripes, ms, nil)
+	return logrecord.AppendTo(ctx, v.log, twoStripes, ms, nil)
 }
 
 func (v *viral) ReadCounts(ctx context.Context, q store.CountQuery) (store.CountSnapshot, error) {

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Only aggregators write edges, so an erasure goes through the log. First the erasure is recorded, and the log is applied
@@ -235,11 +235,11 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 		}
 	}
 
-	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, unions, nil); err != nil {
+	if err := logrecord.AppendTo(ctx, s.log, s.cfg.Layout, unions, nil); err != nil {
 		return err
 	}
 	// Keep the removals from being mirrored. A region that does not know of the erasure would treat them as ordinary unlikes.
-	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, removals, map[string]string{store.Mirrored: "erasure"}); err != nil {
+	if err := logrecord.AppendTo(ctx, s.log, s.cfg.Layout, removals, map[string]string{store.Mirrored: "erasure"}); err != nil {
 		return err
 	}
 

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 )
 
 // If a failover loses an erasure, the user can get new edges. The erasure's deletions remain in the edge store, and hide

@@ -9,10 +9,9 @@ import (
 
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/recount"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sqlstore/outbox"
 	"likectl/tiers/internal/edgefilter"
 )
 
@@ -56,7 +55,7 @@ type LedgerConfig struct {
 	// These three are the database if it is Postgres.
 	Server   Server
 	Turns    store.TopicTurns
-	Recounts recount.Recounts
+	Recounts store.Recounts
 	// Guard is the circuit breaker of the edge store, Registers.
 	Guard    breaker.Breaker
 	Filter   *edgefilter.Filter

@@ -12,8 +12,6 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
-	"likectl/pkg/store/recount"
 )
 
 const (
@@ -44,7 +42,7 @@ type Recounter struct {
 	Recounted func(keys []store.Key)
 
 	ledger *Ledger
-	db     recount.Recounts
+	db     store.Recounts
 	budget pace.Share
 
 	// verified has the counters that need no further recount. It saves work, since the log names popular ones many times.
@@ -85,7 +83,7 @@ func (r *Recounter) Verified(epoch likes.Epoch, asOf time.Time) bool {
 	return !asOf.Before(clean.since)
 }
 
-// Status returns [recount.Recount.Left] and [recount.Recount.Incomplete] as they were last read.
+// Status returns [store.Recount.Left] and [store.Recount.Incomplete] as they were last read.
 func (r *Recounter) Status() (left int64, incomplete bool) { return r.left.Load(), r.incomplete.Load() }
 
 // Run works until the context ends.
@@ -176,7 +174,7 @@ func (r *Recounter) appliesPartition(partition int) bool {
 // window may still be writing its edges, which would spoil a count that was already verified.
 func (r *Recounter) awaitApplied(ctx context.Context, ends []store.LogBounds) error {
 	began := time.Now()
-	return backlog.AwaitBacklog(ctx, backlog.Forever, func() (int64, error) {
+	return store.AwaitBacklog(ctx, store.Forever, func() (int64, error) {
 		if time.Since(began) > maxLag {
 			return 0, lifecycle.ErrSkipped
 		}
@@ -184,7 +182,7 @@ func (r *Recounter) awaitApplied(ctx context.Context, ends []store.LogBounds) er
 	})
 }
 
-func (r *Recounter) save(ctx context.Context, state recount.Recount) error {
+func (r *Recounter) save(ctx context.Context, state store.Recount) error {
 	if err := r.db.SaveRecount(ctx, r.ledger.cfg.Topic, state); err != nil {
 		return err
 	}
@@ -194,7 +192,7 @@ func (r *Recounter) save(ctx context.Context, state recount.Recount) error {
 
 // setStatus updates the results of [Recounter.Status] and [Recounter.Verified], and logs an error when the recount becomes
 // incomplete.
-func (r *Recounter) setStatus(state recount.Recount) {
+func (r *Recounter) setStatus(state store.Recount) {
 	wasLeft := r.left.Swap(state.Left())
 	wasIncomplete := r.incomplete.Swap(state.Incomplete)
 	if wasLeft > 0 || wasIncomplete {
@@ -213,7 +211,7 @@ func (r *Recounter) setStatus(state recount.Recount) {
 	}
 }
 
-func (r *Recounter) logProgress(state recount.Recount) {
+func (r *Recounter) logProgress(state store.Recount) {
 	if time.Since(r.loggedAt) < progressEvery {
 		return
 	}

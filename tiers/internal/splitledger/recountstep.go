@@ -6,10 +6,9 @@ import (
 	"time"
 
 	"likectl/pkg/base/killpoint"
-	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/recount"
+	"likectl/pkg/store/fold"
 	"likectl/tiers/internal/edgefilter"
 )
 
@@ -21,7 +20,7 @@ const (
 )
 
 // advance recounts the counters that the next log records name. Once no record is left, it retries the busy counters.
-func (r *Recounter) advance(ctx context.Context, state *recount.Recount) error {
+func (r *Recounter) advance(ctx context.Context, state *store.Recount) error {
 	r.expireVerified(state.Source.Server)
 	if len(state.Ranges) == 0 {
 		return r.retryBusy(ctx, state)
@@ -69,7 +68,7 @@ func (r *Recounter) expireVerified(server int64) {
 func isErasure(w store.Write) bool { return w.Clock == likes.MaxClock }
 
 // takeRecords removes up to stepRecords records from the state, and returns their writes to this database.
-func (r *Recounter) takeRecords(ctx context.Context, state *recount.Recount) ([]store.Write, error) {
+func (r *Recounter) takeRecords(ctx context.Context, state *store.Recount) ([]store.Write, error) {
 	var own []likes.Mutation
 	keep := func(m likes.Mutation) {
 		if r.Store.Of(m.Edge.Item) == r.ledger {
@@ -106,7 +105,7 @@ func (r *Recounter) mendEdges(ctx context.Context, writes []store.Write) error {
 
 // retryBusy recounts the busy counters again. During a change of topics, it hands them to the topic that may change edges
 // (turns.go), because only that one can take a census.
-func (r *Recounter) retryBusy(ctx context.Context, state *recount.Recount) error {
+func (r *Recounter) retryBusy(ctx context.Context, state *store.Recount) error {
 	snap, err := r.ledger.ReadCounts(ctx, store.CountQuery{Topic: r.ledger.cfg.Topic})
 	if err != nil {
 		return err
@@ -117,11 +116,11 @@ func (r *Recounter) retryBusy(ctx context.Context, state *recount.Recount) error
 	if r.ledger.hasTurn(&snap) {
 		return r.recountUnverified(ctx, state, busy)
 	}
-	return recount.EditRecount(ctx, r.db, snap.Turn, func(other *recount.Recount) { other.Busy = append(other.Busy, busy...) })
+	return store.EditRecount(ctx, r.db, snap.Turn, func(other *store.Recount) { other.Busy = append(other.Busy, busy...) })
 }
 
 // recountUnverified recounts the counters that are not verified yet, in batches.
-func (r *Recounter) recountUnverified(ctx context.Context, state *recount.Recount, keys []store.Key) error {
+func (r *Recounter) recountUnverified(ctx context.Context, state *store.Recount, keys []store.Key) error {
 	keys = slices.DeleteFunc(keys, func(k store.Key) bool { return r.verified[k] })
 	for batch := range slices.Chunk(keys, repairBatch) {
 		if err := r.recountBatch(ctx, state, batch); err != nil {
@@ -134,7 +133,7 @@ func (r *Recounter) recountUnverified(ctx context.Context, state *recount.Recoun
 
 // recountBatch recounts the small counters together, and the large ones singly: during a long scan, the others would change.
 // It adds the counters that it cannot verify to state.Busy.
-func (r *Recounter) recountBatch(ctx context.Context, state *recount.Recount, keys []store.Key) error {
+func (r *Recounter) recountBatch(ctx context.Context, state *store.Recount, keys []store.Key) error {
 	snap, err := r.ledger.ReadCounts(ctx, store.CountQuery{Topic: r.ledger.cfg.Topic, Keys: keys})
 	if err != nil {
 		return err
@@ -173,7 +172,7 @@ func (r *Recounter) recountBatch(ctx context.Context, state *recount.Recount, ke
 }
 
 // recountAlone recounts one counter. If it is large or changes again, that takes a census, whose last update blocks commits.
-func (r *Recounter) recountAlone(ctx context.Context, state *recount.Recount, stored store.Counted) error {
+func (r *Recounter) recountAlone(ctx context.Context, state *store.Recount, stored store.Counted) error {
 	if stored.N <= maxPausedEdges {
 		results, err := r.ledger.recount(ctx, []store.Key{stored.Key})
 		if err != nil {
@@ -192,7 +191,7 @@ func (r *Recounter) recountAlone(ctx context.Context, state *recount.Recount, st
 }
 
 // applyResults corrects the counters that have drifted, and marks all that need no further recount as verified.
-func (r *Recounter) applyResults(ctx context.Context, state *recount.Recount, results []recounted) error {
+func (r *Recounter) applyResults(ctx context.Context, state *store.Recount, results []recounted) error {
 	if slices.ContainsFunc(results, recounted.drifted) {
 		if err := r.Lost(ctx, state.Since); err != nil {
 			return err

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/tiers/internal/edgefilter"

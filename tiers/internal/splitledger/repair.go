@@ -9,8 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/recount"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 // repairBatch is the number of counters that are recounted together, and corrected in one transaction.
@@ -78,10 +77,10 @@ func (l *Ledger) repairQuiet(ctx context.Context, keys []store.Key) (left []stor
 
 // correct stores the results of recounts. It returns the counters that it has changed, and those that need another recount.
 func (l *Ledger) correct(ctx context.Context, results []recounted) (corrected, unverified []store.Key, err error) {
-	var corrections []recount.Correction
+	var corrections []store.Correction
 	for _, c := range results {
 		if c.drifted() {
-			corrections = append(corrections, recount.Correction{Key: c.Key, By: c.Edges - c.Stored, Epoch: c.epoch, Generation: store.Generation(c.version)})
+			corrections = append(corrections, store.Correction{Key: c.Key, By: c.Edges - c.Stored, Epoch: c.epoch, Generation: store.Generation(c.version)})
 		}
 	}
 	if len(corrections) > 0 {
@@ -151,7 +150,7 @@ func (s *Store) CheckedAll(ctx context.Context, began time.Time) error {
 		if db == nil {
 			continue
 		}
-		err := recount.EditRecount(ctx, db, l.cfg.Topic, func(state *recount.Recount) {
+		err := store.EditRecount(ctx, db, l.cfg.Topic, func(state *store.Recount) {
 			if began.After(state.Since) {
 				state.Incomplete = false
 			}

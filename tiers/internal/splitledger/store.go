@@ -7,19 +7,18 @@ import (
 	"sync"
 	"time"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
-	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
-	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/logrecord"
+	"likectl/pkg/store/sharding/multidb"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/pkg/store/sharding/slots"
 )
 
 // Store presents a tier's ledgers as one store, for import, export, erasure and
 // reconciliation. Calls that involve no edges go straight to the databases.
 type Store struct {
-	clusters.DB
+	multidb.DB
 	ledgers []*Ledger
 	slots   *slots.Follower
 	log     store.Log
@@ -31,7 +30,7 @@ type Store struct {
 
 // Join combines ledgers into one Store. The first argument presents all databases as one. There must be one ledger for
 // each database.
-func Join(all clusters.DB, ledgers []*Ledger, home shard.Map, log store.Log) *Store {
+func Join(all multidb.DB, ledgers []*Ledger, home shard.Map, log store.Log) *Store {
 	return &Store{DB: all, ledgers: ledgers, slots: slots.Static(home), log: log, cfg: ledgers[0].cfg, erasures: map[likes.UserID]*erasure{}}
 }
 
@@ -108,7 +107,7 @@ func (s *Store) leftIn(ctx context.Context, database int, ends []store.LogBounds
 	}
 	for p, b := range ends {
 		if s.cfg.Layout.Holds(home, database, p) {
-			n += backlog.Unapplied(b, snap.Next[p])
+			n += store.Unapplied(b, snap.Next[p])
 		}
 	}
 	return n, nil
@@ -117,7 +116,7 @@ func (s *Store) leftIn(ctx context.Context, database int, ends []store.LogBounds
 // await waits, up to a timeout, for the log to be applied to the given offsets. It returns the number of records left.
 func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Duration) (n int64, err error) {
 	began := time.Now()
-	err = backlog.AwaitBacklog(ctx, math.MaxInt64, func() (_ int64, err error) {
+	err = store.AwaitBacklog(ctx, math.MaxInt64, func() (_ int64, err error) {
 		n, err = s.left(ctx, ends)
 		if n > 0 && s.cfg.Waiting != nil {
 			err = s.cfg.Waiting(ctx)
@@ -165,7 +164,7 @@ func (s *Store) applyThroughLog(ctx context.Context, ms []likes.Mutation) error 
 	if len(ms) == 0 {
 		return nil
 	}
-	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, ms, nil); err != nil {
+	if err := logrecord.AppendTo(ctx, s.log, s.cfg.Layout, ms, nil); err != nil {
 		return likes.Errorf(likes.ErrUncertain, "some of %d operations may be in the log; repeating them is safe: %v", len(ms), err) // %v hides the cause's error kind
 	}
 	ends, err := s.log.Bounds(ctx)
@@ -237,5 +236,5 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 
 // Totals implements [store.Catalog], but not from a single snapshot.
 func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, error) {
-	return clusters.SumTotalsOf(ctx, s, s.ledgers[0].Database, user)
+	return multidb.SumTotalsOf(ctx, s, s.ledgers[0].Database, user)
 }

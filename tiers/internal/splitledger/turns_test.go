@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/testcontainers/support/longtest"
 )

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/base/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/sqlstore/outbox"
 )
 
 // CommitWindow implements [store.Ledger], following the steps in the package documentation. After ErrUncertain, the window

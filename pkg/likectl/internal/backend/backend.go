@@ -13,10 +13,8 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
-	"likectl/pkg/listing"
 	"likectl/pkg/store"
-	"likectl/pkg/store/bulk"
-	"likectl/pkg/store/registry"
+	"likectl/pkg/store/listing"
 )
 
 // Store is the part of an SQL store that tier 1 and its features use.
@@ -27,7 +25,7 @@ type Store interface {
 	store.Owner
 	store.ItemTypes
 	store.People
-	bulk.CatalogWriter
+	store.CatalogWriter
 	store.Eraser
 	changes.Database
 	ids.Store
@@ -50,7 +48,7 @@ type Backend struct {
 	ByTime listing.ByTime
 	// Folder is the data folder of SQLite. Registry lists the instances on Postgres. Exactly one of the two is set.
 	Folder   string
-	Registry registry.MigrationRegistry
+	Registry store.MigrationRegistry
 	// Schema holds the tables on Postgres.
 	Schema string
 }

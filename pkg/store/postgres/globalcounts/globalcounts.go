@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"likectl/pkg/global"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres/internal/connstring"
@@ -32,7 +31,7 @@ const (
 	versionsSQL = "select region, count, version, as_of from like_count_versions" + ofKey + " and region = $4 order by version desc limit $5"
 )
 
-// Store implements [global.GlobalCounts].
+// Store implements [store.GlobalCounts].
 type Store struct{ pool *pgxpool.Pool }
 
 // Open returns the store. It connects when it is first used.
@@ -51,7 +50,7 @@ func Open(ctx context.Context, dsn string) (*Store, error) {
 	return &Store{pool}, err
 }
 
-// Close implements [global.GlobalCounts].
+// Close implements [store.GlobalCounts].
 func (s *Store) Close() error { s.pool.Close(); return nil }
 
 func failed(err error) error {
@@ -61,7 +60,7 @@ func failed(err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "global counter store: %w", err)
 }
 
-// SchemaUp implements [global.GlobalCounts].
+// SchemaUp implements [store.GlobalCounts].
 func (s *Store) SchemaUp(ctx context.Context) error {
 	_, err := s.pool.Exec(ctx, "create table if not exists like_counts ("+columns+", primary key (counter, item_type, item_id, region))")
 	if err == nil {
@@ -70,12 +69,12 @@ func (s *Store) SchemaUp(ctx context.Context) error {
 	return failed(err)
 }
 
-func row(c global.RegionCount) []any {
+func row(c store.RegionCount) []any {
 	return []any{int16(c.Counter), int16(c.Item.Type), int64(c.Item.ID), c.Region, c.N, c.Version, c.At}
 }
 
-// Put implements [global.GlobalCounts].
-func (s *Store) Put(ctx context.Context, counts []global.RegionCount) error {
+// Put implements [store.GlobalCounts].
+func (s *Store) Put(ctx context.Context, counts []store.RegionCount) error {
 	var b pgx.Batch
 	for _, c := range counts {
 		b.Queue(putSQL, row(c)...)
@@ -83,9 +82,9 @@ func (s *Store) Put(ctx context.Context, counts []global.RegionCount) error {
 	return failed(s.pool.SendBatch(ctx, &b).Close())
 }
 
-// Record implements [global.GlobalCounts]. Whenever it adds a version of a counter, it deletes a few of that counter's expired
+// Record implements [store.GlobalCounts]. Whenever it adds a version of a counter, it deletes a few of that counter's expired
 // versions.
-func (s *Store) Record(ctx context.Context, counts []global.RegionCount, keep time.Duration) error {
+func (s *Store) Record(ctx context.Context, counts []store.RegionCount, keep time.Duration) error {
 	var b pgx.Batch
 	for _, c := range counts {
 		b.Queue(recordSQL, row(c)...)
@@ -94,23 +93,23 @@ func (s *Store) Record(ctx context.Context, counts []global.RegionCount, keep ti
 	return failed(s.pool.SendBatch(ctx, &b).Close())
 }
 
-// Get implements [global.GlobalCounts].
-func (s *Store) Get(ctx context.Context, k store.Key) ([]global.RegionCount, error) {
+// Get implements [store.GlobalCounts].
+func (s *Store) Get(ctx context.Context, k store.Key) ([]store.RegionCount, error) {
 	return s.read(ctx, getSQL, k)
 }
 
-// Versions implements [global.GlobalCounts].
-func (s *Store) Versions(ctx context.Context, k store.Key, region string, limit int) ([]global.RegionCount, error) {
+// Versions implements [store.GlobalCounts].
+func (s *Store) Versions(ctx context.Context, k store.Key, region string, limit int) ([]store.RegionCount, error) {
 	return s.read(ctx, versionsSQL, k, region, limit)
 }
 
-func (s *Store) read(ctx context.Context, query string, k store.Key, more ...any) ([]global.RegionCount, error) {
+func (s *Store) read(ctx context.Context, query string, k store.Key, more ...any) ([]store.RegionCount, error) {
 	rows, err := s.pool.Query(ctx, query, append([]any{int16(k.Counter), int16(k.Item.Type), int64(k.Item.ID)}, more...)...)
 	if err != nil {
 		return nil, failed(err)
 	}
-	counts, err := pgx.CollectRows(rows, func(r pgx.CollectableRow) (global.RegionCount, error) {
-		c := global.RegionCount{Key: k}
+	counts, err := pgx.CollectRows(rows, func(r pgx.CollectableRow) (store.RegionCount, error) {
+		c := store.RegionCount{Key: k}
 		err := r.Scan(&c.Region, &c.N, &c.Version, &c.At)
 		return c, err
 	})
