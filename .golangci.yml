@@ -57,7 +57,7 @@ linters:
         - name: package-comments
     exhaustive:
       default-signifies-exhaustive: true
-      ignore-enum-types: ^likectl/pkg/httpapi\.fields$ # a set of bits; each body knows a few of them, the decoder refuses the rest
+      ignore-enum-types: ^likectl/pkg/api/httpapi\.fields$ # a set of bits; each body knows a few of them, the decoder refuses the rest
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -290,7 +290,7 @@ linters:
             - '!$test'
             - '!${config-path}/pkg/store/postgres/**'
             - '!${config-path}/pkg/store/sqlite/**'
-            - '!${config-path}/pkg/spool/**'
+            - '!${config-path}/pkg/serving/spool/**'
           deny:
             - {pkg: database/sql, desc: only the SQL stores and the spool speak SQL}
             - {pkg: github.com/pressly/goose, desc: the schema lies beside the queries}

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"likectl/migrate/internal/ranges"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore/tables"
 )

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"likectl/migrate/copier"
-	derived "likectl/migrate/internal/copies"
 	"likectl/pkg/base/killpoint"
 	"likectl/pkg/base/retry"
+	"likectl/pkg/jobs/derived"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlstore/tables"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 )
 
 // Plan is what a migration would do.

@@ -4,8 +4,8 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
-	"likectl/pkg/preload"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/preload"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/store/sqlstore"
@@ -22,9 +22,9 @@ var (
 
 // The wrappers keep the abilities of the values that they wrap.
 var (
-	_ near.ChangeLog   = roleCells{}
-	_ usersets.Editor  = roleSets{}
-	_ likes.PageReader = outwaiting{}
-	_ preload.Counts   = outwaiting{}
-	_ likes.PageReader = replicaReads{}
+	_ localcache.ChangeLog = roleCells{}
+	_ usersets.Editor      = roleSets{}
+	_ likes.PageReader     = outwaiting{}
+	_ preload.Counts       = outwaiting{}
+	_ likes.PageReader     = replicaReads{}
 )

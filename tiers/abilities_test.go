@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
@@ -30,7 +30,7 @@ func TestTheLogTiersGetTheirBackendsAbilities(t *testing.T) {
 	tier.Ledgers = tier.stores.Ledgers("")
 
 	b := tier.unguarded(nil)
-	require.Implements(t, (*near.ChangeLog)(nil), b.Cells)
+	require.Implements(t, (*localcache.ChangeLog)(nil), b.Cells)
 	require.Implements(t, (*usersets.Editor)(nil), b.SetCache)
 	require.Implements(t, (*usersets.BulkReader)(nil), b.Clusters[0].Sets)
 	require.Implements(t, (*store.MixedReader)(nil), b.Clusters[0].Database)

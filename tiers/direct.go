@@ -6,8 +6,8 @@ import (
 	"likectl/pkg/base/batch"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/config"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
-	"likectl/pkg/writepath"
 	"likectl/tiers/tier1"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/telemetry"
 	"likectl/testcontainers/support/bubbletest"
 )
 

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
-	"likectl/pkg/writepath"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/tier2"

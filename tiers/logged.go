@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/base/clock"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
-	"likectl/pkg/writepath"
 	"likectl/tiers/internal/instanceid"
 	"likectl/tiers/internal/logtier"
 )

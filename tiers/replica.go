@@ -8,7 +8,7 @@ import (
 
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/preload"
+	"likectl/pkg/serving/preload"
 	"likectl/pkg/store/postgres"
 	"likectl/tiers/internal/failover"
 )

@@ -7,7 +7,7 @@ import (
 
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sharding/multidb"

@@ -5,17 +5,17 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/rules"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
+	"likectl/pkg/serving/writerules"
 )
 
 // Rules returns a writer that enforces the groups of mutually exclusive counters and rejects erased users.
-func (t *Tier) Rules() *rules.Writer {
-	shares := rules.Shares{Next: t.Service.Apply, Erased: t.erasedNow}
+func (t *Tier) Rules() *writerules.Writer {
+	shares := writerules.Shares{Next: t.Service.Apply, Erased: t.erasedNow}
 	if t.stores.Spool != nil {
 		shares.Defer = t.stores.Spool.AppendWithUsers
 	}
-	return &rules.Writer{Next: shares.Apply, Groups: rules.NewGroups(t.cfg.Counters.Recorded().Groups()), Edges: t.Store}
+	return &writerules.Writer{Next: shares.Apply, Groups: writerules.NewGroups(t.cfg.Counters.Recorded().Groups()), Edges: t.Store}
 }
 
 // erasedNow reports whether the user of a request is erased. At tiers with a spool it uses a short timeout, to leave
@@ -38,7 +38,7 @@ func (t *Tier) erasedNow(ctx context.Context, user likes.UserID) (erased bool, e
 // CheckSpooled wraps the function that replays the spool, so that share events of erased users are dropped. Share
 // events stay in the spool while the first database is down.
 func (t *Tier) CheckSpooled(apply spool.ApplyFunc) spool.ApplyFunc {
-	return rules.Shares{Next: apply, Erased: func(ctx context.Context, user likes.UserID) (bool, error) {
+	return writerules.Shares{Next: apply, Erased: func(ctx context.Context, user likes.UserID) (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		e, _, err := t.stores.Databases[0].Erasure(ctx, user)

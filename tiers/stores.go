@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/fromlog"
+	"likectl/pkg/jobs/reconcile/fromlog"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"

@@ -14,10 +14,10 @@ import (
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
+	"likectl/pkg/api/scrape"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
-	"likectl/pkg/scrape"
 )
 
 // Admin is the part of the admin API that a run uses.

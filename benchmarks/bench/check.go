@@ -6,8 +6,8 @@ import (
 
 	"likectl/benchmarks/result"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 )
 

@@ -14,8 +14,8 @@ import (
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 )
 
 // recounter is an [Admin] that only recounts.

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/procfs"
 
 	"likectl/benchmarks/result"
+	"likectl/pkg/api/scrape"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/scrape"
 )
 
 // watch reads the processor time of processes and their descendants.

@@ -9,9 +9,9 @@ import (
 
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
+	"likectl/pkg/api/scrape"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/scrape"
 )
 
 // Views leave no edges to recount. A run therefore reads the view counts before and after its load.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/scrape"
+	"likectl/pkg/api/scrape"
 )
 
 // observed returns a healthy instance, after the changes.

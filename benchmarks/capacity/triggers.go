@@ -3,7 +3,7 @@ package capacity
 import (
 	"fmt"
 
-	"likectl/pkg/scrape"
+	"likectl/pkg/api/scrape"
 )
 
 // Observation holds measurements of a running instance.

@@ -19,6 +19,7 @@ import (
 	"likectl/benchmarks/bench"
 	"likectl/migrate/copier"
 	"likectl/pkg/changes"
+	"likectl/pkg/changes/top"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -28,7 +29,6 @@ import (
 	"likectl/pkg/store/postgres/globalcounts"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlstore/tables"
-	"likectl/pkg/top"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/configtest"
 )

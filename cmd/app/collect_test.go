@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/installation"
-	"likectl/migrate/installation/collect"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/keycollect"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore/tables"
@@ -41,12 +41,12 @@ func TestCollectKeepsEveryIDThatIsInUse(t *testing.T) {
 			ann.write("POST", "/v1/view", post("recent", fmt.Sprintf(`"event_id":"%v"`, likes.NewEventID(time.Now()))))
 			cfg = s.cfg
 		})
-		run := func(maxViews int64, dryRun bool) collect.Summary {
-			sum, err := installation.CollectIDs(t.Context(), cfg, collect.Options{MaxViews: maxViews, DryRun: dryRun, Read: func(int) {}})
+		run := func(maxViews int64, dryRun bool) keycollect.Summary {
+			sum, err := installation.CollectIDs(t.Context(), cfg, keycollect.Options{MaxViews: maxViews, DryRun: dryRun, Read: func(int) {}})
 			require.NoError(t, err)
 			return sum
 		}
-		require.Equal(t, collect.Summary{IDs: invented + 5}, run(0, false))
+		require.Equal(t, keycollect.Summary{IDs: invented + 5}, run(0, false))
 		planned := run(1, true)
 		require.GreaterOrEqual(t, planned.Unused, int64(invented-8))
 		require.Equal(t, planned, run(1, false))

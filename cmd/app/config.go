@@ -8,7 +8,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 )

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/installation"
-	"likectl/pkg/export"
 	"likectl/pkg/ids"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/export"
+	"likectl/pkg/jobs/itemmerge"
 )
 
 func TestCountersBelongToAService(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation"
+	"likectl/pkg/api/dashboard"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/dashboard"
-	"likectl/pkg/telemetry"
 )
 
 // startDashboard creates the dashboard, and starts to sample the metrics for its plots.

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"

@@ -19,7 +19,7 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/ids"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/longtest"

@@ -23,8 +23,8 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
-	"likectl/pkg/preload"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
@@ -199,7 +199,7 @@ func TestFeedStatements(t *testing.T) {
 					for poll, end := time.Tick(20*time.Millisecond), time.Now().Add(3*time.Second); time.Now().Before(end); <-poll {
 						counts, generation := cached.Near()
 						_, own := counts.Fresh(store.Key{Counter: likes.Likes, Item: item}, time.Now())
-						absent, _ := counts.Serve(nil, generation, []likes.Counter{likes.Likes}, []likes.Item{item}, func(_ int, _ store.Key, v *near.Count) bool { return v.N == n })
+						absent, _ := counts.Serve(nil, generation, []likes.Counter{likes.Likes}, []likes.Item{item}, func(_ int, _ store.Key, v *localcache.Count) bool { return v.N == n })
 						if !own && len(absent) == 0 {
 							return 0
 						}

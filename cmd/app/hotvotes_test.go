@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/hot"
+	"likectl/pkg/serving/hot"
 )
 
 func TestHotItemsHaveOnlyTheCountersThatUsersChose(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate/installation"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 )
 
 func TestDoctorWarnsOfAnItemThatOutgrowsOrderLatest(t *testing.T) {

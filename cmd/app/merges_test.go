@@ -12,7 +12,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/logtest"

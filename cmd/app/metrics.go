@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"likectl/migrate/installation"
+	"likectl/pkg/api/telemetry"
+	"likectl/pkg/api/tracing"
 	"likectl/pkg/base/breaker"
-	"likectl/pkg/hot"
+	"likectl/pkg/serving/hot"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
-	"likectl/pkg/telemetry"
-	"likectl/pkg/tracing"
-	"likectl/pkg/writepath"
 	"likectl/tiers/tier2"
 	"likectl/tiers/tier3"
 )

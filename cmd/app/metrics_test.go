@@ -19,8 +19,8 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 	"likectl/pkg/store/datadir"
 	"likectl/testcontainers/support/porttest"
 )

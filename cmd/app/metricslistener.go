@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
 )
 
 // openMetricsListener serves metrics and health checks to other machines. It asks for no token, so no route here may

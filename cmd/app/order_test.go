@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/erase"
 	"likectl/pkg/ids"
-	"likectl/pkg/ingest"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/erase"
+	"likectl/pkg/jobs/importer"
+	"likectl/pkg/jobs/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/longtest"
@@ -23,10 +23,10 @@ type writers struct{ caller }
 // load imports rows of user, item, counter and time.
 func (w writers) load(rows ...string) {
 	tier := w.s.tier()
-	r, err := ingest.OpenReader(strings.NewReader("user_id,item_id,counter,liked_at\n"+strings.Join(rows, "\n")),
-		ingest.ReaderConfig{Types: tier.Types(), ItemType: "post", Text: tier.Codec.Text})
+	r, err := importer.OpenReader(strings.NewReader("user_id,item_id,counter,liked_at\n"+strings.Join(rows, "\n")),
+		importer.ReaderConfig{Types: tier.Types(), ItemType: "post", Text: tier.Codec.Text})
 	require.NoError(w.t, err)
-	work, err := ingest.NewImport(r, tier.Apply, ingest.DefaultConfig())
+	work, err := importer.NewImport(r, tier.Apply, importer.DefaultConfig())
 	require.NoError(w.t, err)
 	work.SetKeysWith(tier.Codec.Resolver)
 	require.NoError(w.t, tier.Barrier(w.t.Context()))

@@ -20,7 +20,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/datadir"

@@ -2,7 +2,7 @@ package app
 
 import (
 	"likectl/pkg/access/ratelimit"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
 	"likectl/pkg/store/redis/limits"
 )
 

@@ -2,7 +2,7 @@ package app
 
 import (
 	"likectl/pkg/config"
-	"likectl/pkg/reconcile"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/store"
 )
 

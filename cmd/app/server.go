@@ -21,15 +21,15 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/access/abuse"
 	"likectl/pkg/access/auth"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
-	"likectl/pkg/hot"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
-	"likectl/pkg/telemetry"
+	"likectl/pkg/serving/hot"
 )
 
 // Server serves a tier on an API listener and an admin listener.

@@ -11,7 +11,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 )
 
 // An erased user's rejected entries leave the spool, whichever process erased the user. Other rejected entries stay

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"likectl/pkg/erase"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 )
 
 // spoolErasures wraps an erasure store, so that erasing a user also clears the local spool.

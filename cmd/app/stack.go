@@ -9,17 +9,17 @@ import (
 	"likectl/cmd/internal/demo"
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
-	"likectl/pkg/followed"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
-	"likectl/pkg/rules"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/followed"
+	"likectl/pkg/serving/spool"
+	"likectl/pkg/serving/writerules"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore/tables"
-	"likectl/pkg/version"
 )
 
 // stack builds the handlers and workers of a [host.Stack].
@@ -85,7 +85,7 @@ func (s *stack) startWorkers(ctx context.Context) error {
 }
 
 func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
-	versions, err := version.NewRotating(s.Tier.Secret, s.cfg.Auth.Second())
+	versions, err := versiontoken.NewRotating(s.Tier.Secret, s.cfg.Auth.Second())
 	if err != nil {
 		return nil, err
 	}
@@ -239,10 +239,10 @@ func (s *stack) adminHandler() http.Handler {
 	return mux
 }
 
-// ruledService is a service that sends every write through a [rules.Writer].
+// ruledService is a service that sends every write through a [writerules.Writer].
 type ruledService struct {
 	likes.Service
-	writer *rules.Writer
+	writer *writerules.Writer
 }
 
 func (s ruledService) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {

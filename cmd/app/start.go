@@ -12,11 +12,11 @@ import (
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
 	"likectl/pkg/access/auth"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store/datadir"
-	"likectl/pkg/telemetry"
 )
 
 // Open opens the tier and the listeners, and starts to serve requests. If adopt is true, Open registers the secret

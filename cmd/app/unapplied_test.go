@@ -12,7 +12,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/testcontainers/support/logtest"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"likectl/pkg/top"
+	"likectl/pkg/changes/top"
 )
 
 func TestUnregisteredItemsDoNotCrowdOutTheOthers(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate"
 	"likectl/migrate/installation"
-	"likectl/migrate/installation/collect"
 	"likectl/pkg/ids"
-	"likectl/pkg/ingest"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/importer"
+	"likectl/pkg/jobs/itemmerge"
+	"likectl/pkg/jobs/keycollect"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
@@ -56,7 +56,7 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 	})
 
 	t.Run("ids are not collected beside a server", func(t *testing.T) {
-		_, err := installation.CollectIDs(ctx, s.cfg, collect.Options{})
+		_, err := installation.CollectIDs(ctx, s.cfg, keycollect.Options{})
 		require.ErrorContains(t, err, "stop all instances")
 	})
 
@@ -105,9 +105,9 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 
 	t.Run("an outage keeps the rules", func(t *testing.T) {
 		file := "user_id,item_type,item_id,liked_at\nann,post,ahead," + time.Now().Add(2*time.Hour).Format(time.RFC3339) + "\n"
-		rows, err := ingest.OpenReader(strings.NewReader(file), ingest.ReaderConfig{Types: likes.DefaultItemTypes(), Text: tier.Codec.Text})
+		rows, err := importer.OpenReader(strings.NewReader(file), importer.ReaderConfig{Types: likes.DefaultItemTypes(), Text: tier.Codec.Text})
 		require.NoError(t, err)
-		work, err := ingest.NewImport(rows, tier.Writer().Apply, ingest.DefaultConfig())
+		work, err := importer.NewImport(rows, tier.Writer().Apply, importer.DefaultConfig())
 		require.NoError(t, err)
 		work.SetKeysWith(tier.Codec)
 		_, err = work.Run(ctx)

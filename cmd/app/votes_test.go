@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/migrate/backup"
 	"likectl/migrate/installation"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/backup"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

@@ -15,10 +15,10 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate"
-	"likectl/migrate/backup"
 	"likectl/migrate/installation"
 	"likectl/pkg/base/progress"
-	"likectl/pkg/export"
+	"likectl/pkg/jobs/backup"
+	"likectl/pkg/jobs/export"
 )
 
 type backupOptions struct {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"likectl/cmd/cli"
-	"likectl/migrate/backup"
 	"likectl/pkg/config"
+	"likectl/pkg/jobs/backup"
 	"likectl/pkg/store/datadir"
 )
 

@@ -17,11 +17,11 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/access/auth"
+	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/client"
-	"likectl/pkg/scrape"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/telemetry"
 )
 
 // Options holds the options of `likectl bench run`.

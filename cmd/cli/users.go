@@ -7,22 +7,22 @@ import (
 	"os"
 	"strings"
 
-	"likectl/pkg/erase"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/erase"
+	"likectl/pkg/jobs/importer"
 )
 
 // ReadUsers reads a list of users from a file, or from stdin if path is "-". The ids are integers unless text is set.
 // With skip, bad lines are left out.
-func ReadUsers(ctx context.Context, stdin io.Reader, path string, layout ingest.Layout, text, skip bool) (ingest.Users, error) {
+func ReadUsers(ctx context.Context, stdin io.Reader, path string, layout importer.Layout, text, skip bool) (importer.Users, error) {
 	name, open := strings.TrimPrefix(path, "./"), func() (io.ReadCloser, error) { return os.Open(path) }
 	if path == "-" {
 		name, open = "standard input", func() (io.ReadCloser, error) { return io.NopCloser(stdin), nil }
 	}
 	in := Interruptible(ctx, open)
 	defer func() { _ = in.Close() }() // read-only, so a close error loses nothing
-	read := ingest.ReadUsers
+	read := importer.ReadUsers
 	if text {
-		read = ingest.ReadTextUsers
+		read = importer.ReadTextUsers
 	}
 	switch list, err := read(in, layout, erase.MaxUsers, skip); {
 	case err == nil:

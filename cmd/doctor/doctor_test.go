@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 )
 
 func TestTheReportFitsTheScreen(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/erase"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/erase"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

@@ -15,9 +15,9 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/base/fileio"
 	"likectl/pkg/base/progress"
-	"likectl/pkg/erase"
-	"likectl/pkg/export"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/erase"
+	"likectl/pkg/jobs/export"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

@@ -13,8 +13,8 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/base/progress"
-	"likectl/pkg/export"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/export"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -103,7 +103,7 @@ see whether the export is complete.
 		if o.Pseudonymise, err = pseudonymise(o); err != nil {
 			return err
 		}
-		if o.Kind, err = ingest.ParseTable(kind); err != nil {
+		if o.Kind, err = importer.ParseTable(kind); err != nil {
 			return cli.Usagef("--kind: %w", err)
 		}
 		if o.Kind != "" && (o.Counter+o.User+o.Pseudonymise.SaltFile != "" || o.Format == export.Parquet) {

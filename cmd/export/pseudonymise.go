@@ -10,8 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/export"
-	"likectl/pkg/pseudonym"
+	"likectl/pkg/jobs/export"
 )
 
 // Pseudonymise holds the options for pseudonyms.
@@ -70,7 +69,7 @@ func addPseudonymise(cmd *cobra.Command) func(o exportOptions) (Pseudonymise, er
 		case sameFile(p.SaltFile, o.Path):
 			return p, cli.Usagef("--salt-file and --out are the same file")
 		}
-		if err := pseudonym.CheckRotation(p.RotateAfter); err != nil {
+		if err := export.CheckRotation(p.RotateAfter); err != nil {
 			return p, cli.Usagef("--rotate-after: %w", err)
 		}
 		return p, nil
@@ -95,7 +94,7 @@ func (p Pseudonymise) open(errOut io.Writer) (*export.Pseudonyms, error) {
 	if p.SaltFile == "" {
 		return nil, nil
 	}
-	salt, made, err := pseudonym.OpenSalt(p.SaltFile, p.RotateAfter, time.Now())
+	salt, made, err := export.OpenSalt(p.SaltFile, p.RotateAfter, time.Now())
 	if err != nil {
 		return nil, err
 	}

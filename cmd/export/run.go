@@ -11,8 +11,8 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/base/progress"
-	"likectl/pkg/export"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/export"
 	"likectl/pkg/likes"
 )
 

@@ -15,7 +15,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"

@@ -14,7 +14,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 )
 
 // An application writes each click twice, so one side has it first.
@@ -96,9 +96,9 @@ type comparison struct {
 	streams
 	service  *installation.Installation
 	began    time.Time
-	snapshot ingest.Snapshot
-	reader   *ingest.Reader
-	work     *ingest.Comparison
+	snapshot importer.Snapshot
+	reader   *importer.Reader
+	work     *importer.Comparison
 }
 
 func (c *comparison) run(ctx context.Context) error {
@@ -108,10 +108,10 @@ func (c *comparison) run(ctx context.Context) error {
 	}
 	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
 
-	config := ingest.DefaultConfig()
+	config := importer.DefaultConfig()
 	config.Batch = c.Batch
 	config.Skip = c.Skip
-	if c.work, err = ingest.NewComparison(c.reader, c.service, c.service.IDs.Resolver, c.snapshot, config); err != nil {
+	if c.work, err = importer.NewComparison(c.reader, c.service, c.service.IDs.Resolver, c.snapshot, config); err != nil {
 		return err
 	}
 	defer c.work.Close()
@@ -185,8 +185,8 @@ func (c *comparison) openReader(ctx context.Context, in *input) (err error) {
 
 // snapshotOf says when an open source was read. Only a query shows that. A file was read some time before it was last
 // written, and a pipe may come from a file.
-func snapshotOf(in *input, start, asOf time.Time) ingest.Snapshot {
-	s := ingest.Snapshot{Complete: start.Add(-sourceDelay), Settled: time.Now().Add(serviceDelay)}
+func snapshotOf(in *input, start, asOf time.Time) importer.Snapshot {
+	s := importer.Snapshot{Complete: start.Add(-sourceDelay), Settled: time.Now().Add(serviceDelay)}
 	switch {
 	case in.rows != nil:
 		lag, known := in.rows.Lag()
@@ -205,17 +205,17 @@ func snapshotOf(in *input, start, asOf time.Time) ingest.Snapshot {
 }
 
 // read reads the whole source, and prints the notices about it.
-func (c *comparison) read(ctx context.Context, total int64) (ingest.Summary, error) {
+func (c *comparison) read(ctx context.Context, total int64) (importer.Summary, error) {
 	bar := c.progress("lines", total)
 	read, err := c.work.Read(ctx)
 	bar.Stop()
 
-	var bad *ingest.LineError
+	var bad *importer.LineError
 	switch {
 	case errors.As(err, &bad):
 		bad.InRow = true
 		return read, unread(ctx, c.importOptions, bad)
-	case errors.Is(err, ingest.ErrRefused):
+	case errors.Is(err, importer.ErrRefused):
 		return read, unread(ctx, c.importOptions, err)
 	case err != nil:
 		return read, cli.Unchanged(fmt.Errorf("%s: %w", c.name(), err))

@@ -17,8 +17,8 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
-	"likectl/pkg/ingest"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/importer"
+	"likectl/pkg/jobs/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
@@ -176,9 +176,9 @@ func TestAClickOnItsWayToTheServiceIsAwaited(t *testing.T) {
 			require.True(t, time.Now().After(settled))
 			click(t, s, 0, likes.Set, "ian", "y")
 		}}
-		reader, err := ingest.OpenReader(strings.NewReader("user_id,item_id\neva,x\nian,y\n"), ingest.ReaderConfig{Types: s.Types, Text: s.IDs.Text, ItemType: "post"})
+		reader, err := importer.OpenReader(strings.NewReader("user_id,item_id\neva,x\nian,y\n"), importer.ReaderConfig{Types: s.Types, Text: s.IDs.Text, ItemType: "post"})
 		require.NoError(t, err)
-		c, err := ingest.NewComparison(reader, late, s.IDs.Resolver, ingest.Snapshot{Complete: time.Now(), Settled: settled}, ingest.DefaultConfig())
+		c, err := importer.NewComparison(reader, late, s.IDs.Resolver, importer.Snapshot{Complete: time.Now(), Settled: settled}, importer.DefaultConfig())
 		require.NoError(t, err)
 		defer c.Close()
 
@@ -186,7 +186,7 @@ func TestAClickOnItsWayToTheServiceIsAwaited(t *testing.T) {
 		require.NoError(t, err)
 		found, err := c.Compare(t.Context())
 		require.NoError(t, err)
-		require.Equal(t, ingest.Differences{Equal: 2}, found)
+		require.Equal(t, importer.Differences{Equal: 2}, found)
 	})
 }
 
@@ -320,7 +320,7 @@ func TestALargeSourceIsComparedThroughAServer(t *testing.T) {
 
 func TestAReplicaIsAsOldAsItsLastCommit(t *testing.T) {
 	pair := containers.StartPostgresPair(t)
-	snapshot := func(dsn string) ingest.Snapshot {
+	snapshot := func(dsn string) importer.Snapshot {
 		start := time.Now()
 		in, err := openQuery(t.Context(), dsn, "select 1")
 		require.NoError(t, err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 )
 
 // comparisonReport is the output of --compare. It describes the state before any repair.
@@ -59,7 +59,7 @@ type repairReport struct {
 	Protected  int64 `json:"left_out"`
 }
 
-func (c *comparison) newReport(read ingest.Summary, found ingest.Differences) *comparisonReport {
+func (c *comparison) newReport(read importer.Summary, found importer.Differences) *comparisonReport {
 	r := &comparisonReport{
 		File: c.name(), Target: c.service.Name, Agree: found.Agree(), Until: c.snapshot.Complete.UTC().Truncate(time.Millisecond),
 		Lines: read.Lines, Filtered: c.reader.Findings().Filtered, Skipped: read.Skipped,
@@ -75,7 +75,7 @@ func (c *comparison) newReport(read ingest.Summary, found ingest.Differences) *c
 	return r
 }
 
-func newDifference(found ingest.Difference) difference {
+func newDifference(found importer.Difference) difference {
 	d := difference{Count: found.N, Examples: []example{}}
 	for _, e := range found.Examples {
 		d.Examples = append(d.Examples, example(e))

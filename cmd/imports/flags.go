@@ -7,12 +7,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 )
 
 // parseRules parses the values of --where, --map, --set and --ignore.
-func parseRules(where, mappings, constants, ignored []string) (*ingest.Rules, error) {
-	rules := new(ingest.Rules)
+func parseRules(where, mappings, constants, ignored []string) (*importer.Rules, error) {
+	rules := new(importer.Rules)
 	for _, names := range ignored {
 		rules.Ignore(names)
 	}
@@ -36,7 +36,7 @@ func parseRules(where, mappings, constants, ignored []string) (*ingest.Rules, er
 
 // addReadingFlags adds the flags that say how the input is read, and returns a
 // function that parses them.
-func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderConfig, error) {
+func addReadingFlags(cmd *cobra.Command, counter *string) func() (importer.ReaderConfig, error) {
 	var where, mappings, constants, ignored []string
 	var kind, itemType, zone, timeFormat, defaultTime string
 	layout := cli.LayoutFlags(cmd, "user_id=UserId,item_id=PostId,liked_at=Created")
@@ -52,12 +52,12 @@ func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderC
 	set.StringVar(&timeFormat, "time-format", "", "how to read ambiguous times {dmy|mdy|unix|excel}")
 	set.StringVar(&defaultTime, "default-time", "", "`TIME` of rows without a liked_at, or now; default: unknown, and older than all others")
 
-	return func() (c ingest.ReaderConfig, err error) {
+	return func() (c importer.ReaderConfig, err error) {
 		c.ItemType = itemType
 		if c.Layout, err = layout(); err != nil {
 			return c, err
 		}
-		if c.Table, err = ingest.ParseTable(kind); err != nil {
+		if c.Table, err = importer.ParseTable(kind); err != nil {
 			return c, cli.Usagef("--kind: %w", err)
 		}
 		hasLikeFlags := *counter+zone+timeFormat+defaultTime != ""
@@ -69,11 +69,11 @@ func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderC
 		}
 
 		if zone != "" {
-			if c.Zone, err = ingest.ParseZone(zone); err != nil {
+			if c.Zone, err = importer.ParseZone(zone); err != nil {
 				return c, cli.Usagef("--timezone: %w", err)
 			}
 		}
-		if c.TimeFormat, err = ingest.ParseTimeFormat(timeFormat); err != nil {
+		if c.TimeFormat, err = importer.ParseTimeFormat(timeFormat); err != nil {
 			return c, cli.Usagef("--time-format: %w", err)
 		}
 		switch defaultTime {
@@ -81,7 +81,7 @@ func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderC
 		case "now":
 			c.DefaultTime = time.Now().UTC()
 		default:
-			if c.DefaultTime, err = ingest.ParseTime(defaultTime, c.Zone); err != nil {
+			if c.DefaultTime, err = importer.ParseTime(defaultTime, c.Zone); err != nil {
 				return c, cli.Usagef("--default-time: %w", err)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -20,11 +20,11 @@ import (
 type importOptions struct {
 	// Path is the input file, or "-" for standard input.
 	Path   string
-	Format ingest.Format
+	Format importer.Format
 	// From is the connection string of a database. If it is set, the input is the result of Query instead of a file.
 	From, Query string
 	// Reading configures how rows are parsed. Its Format, Types and Size fields are set when the input is opened.
-	Reading ingest.ReaderConfig
+	Reading importer.ReaderConfig
 	// Counter is the counter to use for rows that do not name one.
 	Counter string
 	// Skip makes the import skip bad lines instead of stopping at the first.
@@ -117,7 +117,7 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
 	set.StringVar(&onError, "on-error", "stop", "what to do at a bad line {stop|skip}")
 	set.BoolVar(&o.DryRun, "dry-run", false, "read and check the whole input and show its first rows, apply nothing")
 	set.BoolVar(&o.Widen, "widen", false, "let rows make stored items or their counts more visible, and change their owners")
-	set.IntVar(&o.Batch, "batch", ingest.DefaultConfig().Batch, "lines in one call, 1 to 1000")
+	set.IntVar(&o.Batch, "batch", importer.DefaultConfig().Batch, "lines in one call, 1 to 1000")
 	set.BoolVar(&o.Create, "create", false, "make a new SQLite store in the data folder if there is none")
 	cli.OutputFlag(cmd, &o.Output)
 	for flag, values := range map[string][]string{
@@ -134,7 +134,7 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
 		if err := o.setSource(args); err != nil {
 			return err
 		}
-		if o.Format, err = ingest.ParseFormat(format); err != nil {
+		if o.Format, err = importer.ParseFormat(format); err != nil {
 			return cli.Usagef("--format: %w", err)
 		}
 		switch onError {

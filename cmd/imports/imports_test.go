@@ -19,7 +19,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/access/auth"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/datadir"

@@ -11,7 +11,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/base/progress"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres/source"
 )
@@ -85,13 +85,13 @@ func openQuery(ctx context.Context, dsn, query string) (*input, error) {
 
 // survey reads a file or a query once, so that a bad or ambiguous one is refused before anything is imported. It returns c
 // with what it has found out. A pipe can only be read once, and is left alone.
-func (in *input) survey(ctx context.Context, errOut io.Writer, c ingest.ReaderConfig, skip bool) (_ ingest.ReaderConfig, err error) {
+func (in *input) survey(ctx context.Context, errOut io.Writer, c importer.ReaderConfig, skip bool) (_ importer.ReaderConfig, err error) {
 	switch {
 	case in.rows != nil:
 		c, err = in.surveyQuery(errOut, c, skip)
 	case in.size > 0:
 		bar := progress.Start(errOut, "bytes checked", func() progress.Sample { return progress.Sample{Done: in.read.Load(), Total: in.size} })
-		c, err = ingest.Survey(in.fromStart(ctx), c, skip)
+		c, err = importer.Survey(in.fromStart(ctx), c, skip)
 		bar.Stop()
 	}
 	in.total = c.Rows
@@ -99,9 +99,9 @@ func (in *input) survey(ctx context.Context, errOut io.Writer, c ingest.ReaderCo
 }
 
 // surveyQuery leaves the query started again.
-func (in *input) surveyQuery(errOut io.Writer, c ingest.ReaderConfig, skip bool) (ingest.ReaderConfig, error) {
+func (in *input) surveyQuery(errOut io.Writer, c importer.ReaderConfig, skip bool) (importer.ReaderConfig, error) {
 	bar := progress.Start(errOut, "rows checked", func() progress.Sample { return progress.Sample{Done: in.read.Load()} })
-	c, err := ingest.SurveyRows(countedRows{in.rows, &in.read}, c, skip)
+	c, err := importer.SurveyRows(countedRows{in.rows, &in.read}, c, skip)
 	bar.Stop()
 	if err != nil {
 		return c, err
@@ -110,7 +110,7 @@ func (in *input) surveyQuery(errOut io.Writer, c ingest.ReaderConfig, skip bool)
 	_ = in.rows.Close() // read-only, so an error loses nothing
 	again, err := in.runQuery()
 	if err != nil {
-		return c, &ingest.ReadError{After: "the check", Err: err}
+		return c, &importer.ReadError{After: "the check", Err: err}
 	}
 	in.rows = again
 	return c, nil
@@ -118,7 +118,7 @@ func (in *input) surveyQuery(errOut io.Writer, c ingest.ReaderConfig, skip bool)
 
 // countedRows counts the rows that are read, for the progress display.
 type countedRows struct {
-	ingest.Rows
+	importer.Rows
 	n *atomic.Int64
 }
 
@@ -128,15 +128,15 @@ func (r countedRows) Next() ([][]byte, error) {
 }
 
 // open returns a reader for the input.
-func (in *input) open(ctx context.Context, c ingest.ReaderConfig) (*ingest.Reader, error) {
+func (in *input) open(ctx context.Context, c importer.ReaderConfig) (*importer.Reader, error) {
 	switch {
 	case in.rows != nil:
-		return ingest.OpenRows(in.rows, c)
+		return importer.OpenRows(in.rows, c)
 	case in.size > 0:
 		c.Size = in.size
-		return ingest.OpenReader(in.fromStart(ctx), c)
+		return importer.OpenReader(in.fromStart(ctx), c)
 	default:
-		return ingest.OpenReader(in.Reader, c)
+		return importer.OpenReader(in.Reader, c)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/store"
 )
 
@@ -24,7 +24,7 @@ func ignoredAdvice(table store.CatalogTable) string {
 
 // notices returns the notes and warnings to print after an import. They tell the user what was skipped, and what was
 // assumed about the input, such as its time zone.
-func notices(o importOptions, sum ingest.Summary, reader *ingest.Reader) string {
+func notices(o importOptions, sum importer.Summary, reader *importer.Reader) string {
 	found := reader.Findings()
 	var b strings.Builder
 
@@ -103,7 +103,7 @@ func wrapNotices(lines string) string {
 }
 
 // catalogNotices names the rows that delete an item, or that may leave something visible.
-func catalogNotices(o importOptions, sum ingest.Summary, found ingest.Findings) string {
+func catalogNotices(o importOptions, sum importer.Summary, found importer.Findings) string {
 	var b strings.Builder
 	if found.Deleted > 0 {
 		fmt.Fprintf(&b, "note: the input marks %d of %s as deleted\n", found.Deleted, cli.Count(sum.Lines, "item"))

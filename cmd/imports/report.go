@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/store"
 )
 
@@ -53,7 +53,7 @@ type report struct {
 	Merged     int64              `json:"of_merged_items,omitzero"`
 	NotWidened int64              `json:"not_widened,omitzero"`
 
-	preview ingest.Preview
+	preview importer.Preview
 }
 
 type badLine struct {
@@ -63,7 +63,7 @@ type badLine struct {
 	place string
 }
 
-func newReport(o importOptions, target string, sum ingest.Summary, found ingest.Findings, took time.Duration) report {
+func newReport(o importOptions, target string, sum importer.Summary, found importer.Findings, took time.Duration) report {
 	lines := sum.Applied()
 	if o.DryRun {
 		lines = sum.Lines
@@ -130,7 +130,7 @@ func (r report) print(w io.Writer, output cli.Output) error {
 }
 
 // printPreview prints the first rows as a table, without the fields that none of them has.
-func printPreview(w io.Writer, p ingest.Preview) error {
+func printPreview(w io.Writer, p importer.Preview) error {
 	if len(p.Rows) == 0 {
 		return nil
 	}
@@ -152,7 +152,7 @@ func printPreview(w io.Writer, p ingest.Preview) error {
 }
 
 // firstRows converts a preview to JSON objects.
-func firstRows(p ingest.Preview) (objects []map[string]string) {
+func firstRows(p importer.Preview) (objects []map[string]string) {
 	for _, row := range p.Rows {
 		object := map[string]string{}
 		for column, name := range p.Fields {

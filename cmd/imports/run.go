@@ -12,7 +12,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/likes"
 )
 
@@ -85,14 +85,14 @@ func (o *importOptions) describe(ctx context.Context) error {
 
 // unread returns the command's error if the input has failed before the first write.
 func unread(ctx context.Context, o importOptions, err error) error {
-	var bad *ingest.LineError
+	var bad *importer.LineError
 	switch {
 	case ctx.Err() != nil:
 		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; nothing was imported", o.name()))
-	case errors.As(err, new(*ingest.ReadError)):
+	case errors.As(err, new(*importer.ReadError)):
 		return fmt.Errorf("%s: %w; nothing was imported", o.name(), err)
 	case errors.As(err, &bad) && bad.InRow:
-		return cli.Usagef("%s: %w; %s", o.name(), err, afterBadLine(o, ingest.Summary{}))
+		return cli.Usagef("%s: %w; %s", o.name(), err, afterBadLine(o, importer.Summary{}))
 	default:
 		return cli.Usagef("%s: %w; nothing was imported", o.name(), err)
 	}
@@ -109,7 +109,7 @@ func importInto(ctx context.Context, s streams, o importOptions, in *input, t *t
 		return unread(ctx, o, err)
 	}
 
-	var apply ingest.ApplyFunc // nil in a dry run
+	var apply importer.ApplyFunc // nil in a dry run
 	to := new(installation.Installation)
 	if !o.DryRun {
 		if to, err = t.open(); err != nil {
@@ -119,7 +119,7 @@ func importInto(ctx context.Context, s streams, o importOptions, in *input, t *t
 		apply = to.Apply
 	}
 
-	c := ingest.DefaultConfig()
+	c := importer.DefaultConfig()
 	c.Batch = o.Batch
 	c.Skip = o.Skip
 	c.Widen = o.Widen
@@ -129,10 +129,10 @@ func importInto(ctx context.Context, s streams, o importOptions, in *input, t *t
 	// A run stores its text ids before its rows. Postgres is faster if it gets both at once.
 	gainsBySorting := !reading.Text.Any() || to.OnSQLite()
 	if gainsBySorting && !isPipe {
-		c.Run = ingest.MaxRun
+		c.Run = importer.MaxRun
 	}
 
-	work, err := ingest.NewImport(reader, apply, c)
+	work, err := importer.NewImport(reader, apply, c)
 	if err != nil {
 		return err
 	}
@@ -168,14 +168,14 @@ func importInto(ctx context.Context, s streams, o importOptions, in *input, t *t
 
 // explainImportError returns the command's error, or nil if the import succeeded. The message says how much was imported and
 // what the user should do next.
-func explainImportError(o importOptions, sum ingest.Summary, through string, err error) error {
-	var bad *ingest.LineError
+func explainImportError(o importOptions, sum importer.Summary, through string, err error) error {
+	var bad *importer.LineError
 	switch {
 	case err == nil && sum.Lines == 0 && sum.Skipped > 0:
 		return cli.Usagef("%s: every row is bad, so nothing was imported; %w", o.name(), sum.Bad[0])
 	case err == nil:
 		return nil
-	case errors.Is(err, ingest.ErrRefused):
+	case errors.Is(err, importer.ErrRefused):
 		return cli.Usagef("%s: %w; %s", o.name(), err, afterRefusal(o, sum))
 	case errors.As(err, &bad):
 		return cli.Usagef("%s: %w; %s", o.name(), err, afterBadLine(o, sum))
@@ -188,7 +188,7 @@ func explainImportError(o importOptions, sum ingest.Summary, through string, err
 	}
 }
 
-func afterRefusal(o importOptions, sum ingest.Summary) string {
+func afterRefusal(o importOptions, sum importer.Summary) string {
 	if sum.Applied() == 0 {
 		return "nothing was imported"
 	}
@@ -199,7 +199,7 @@ func afterRefusal(o importOptions, sum ingest.Summary) string {
 	return fmt.Sprintf("%s had been imported before this showed, and may be wrong; settle it, and %s", cli.Count(sum.Applied(), "row"), mend)
 }
 
-func afterBadLine(o importOptions, sum ingest.Summary) string {
+func afterBadLine(o importOptions, sum importer.Summary) string {
 	fix := "correct the line, or leave out such lines with --on-error skip"
 	if risk := leftOut[o.Reading.Table]; risk != "" {
 		fix += " (" + risk + ")"
@@ -214,7 +214,7 @@ func afterBadLine(o importOptions, sum ingest.Summary) string {
 		"that is safe, what has been imported does not change", cli.Count(sum.Applied(), "row"), fix)
 }
 
-func applied(o importOptions, sum ingest.Summary, through string) string {
+func applied(o importOptions, sum importer.Summary, through string) string {
 	if o.DryRun {
 		return fmt.Sprintf("it was read up to %s and nothing was applied", through)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/likes"
 )
 
@@ -20,7 +20,7 @@ func TestAFileIsSortedAndAPipeIsNot(t *testing.T) {
 		in, err := openInput(t.Context(), strings.NewReader(text), path)
 		require.NoError(t, err)
 		var got []likes.UserID
-		o := importOptions{Path: path, Batch: 3, Reading: ingest.ReaderConfig{Types: likes.DefaultItemTypes()}}
+		o := importOptions{Path: path, Batch: 3, Reading: importer.ReaderConfig{Types: likes.DefaultItemTypes()}}
 		require.NoError(t, importInto(t.Context(), streams{out: io.Discard, err: io.Discard}, o, in, &target{
 			open: applying(func(_ context.Context, ms []likes.Mutation) []likes.Result {
 				for _, m := range ms {
@@ -56,14 +56,14 @@ func TestOnlyDefaultReplaySettingsAreWidened(t *testing.T) {
 // applier is an installation that only applies likes.
 type applier struct {
 	installation.Access
-	apply ingest.ApplyFunc
+	apply importer.ApplyFunc
 }
 
 func (a applier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	return a.apply(ctx, ms)
 }
 
-func applying(apply ingest.ApplyFunc) func() (*installation.Installation, error) {
+func applying(apply importer.ApplyFunc) func() (*installation.Installation, error) {
 	return func() (*installation.Installation, error) {
 		return &installation.Installation{Access: applier{apply: apply}, Close: func(context.Context) error { return nil }}, nil
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/schema"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 	containers "likectl/testcontainers"
 )
 
@@ -51,7 +51,7 @@ func TestImportIntoASlowPostgres(t *testing.T) {
 }
 
 func TestAFailedImportSaysHowFarItGot(t *testing.T) {
-	sum := ingest.Summary{Lines: 100_000, Changed: 37_903, Through: 1}
+	sum := importer.Summary{Lines: 100_000, Changed: 37_903, Through: 1}
 	err := explainImportError(importOptions{Path: "likes.csv"}, sum, "line 1", errors.New("gave up"))
 	require.ErrorContains(t, err, "at least 37903 of the 100000 rows read have been imported")
 	require.NotContains(t, err.Error(), "line 1")

@@ -13,7 +13,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/cmd/export"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -106,7 +106,7 @@ func TestProgressKnowsTheRowsOfASmallFile(t *testing.T) {
 	in, err := openInput(t.Context(), nil, write(t, "input", "item_id\n"+strings.Repeat("1\n", 500)))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, in.close()) }()
-	_, err = in.survey(t.Context(), io.Discard, ingest.ReaderConfig{Types: likes.DefaultItemTypes(), ItemType: "post", Table: store.ItemsTable}, false)
+	_, err = in.survey(t.Context(), io.Discard, importer.ReaderConfig{Types: likes.DefaultItemTypes(), ItemType: "post", Table: store.ItemsTable}, false)
 	require.NoError(t, err)
 	require.EqualValues(t, 500, in.sample(10).Total)
 }

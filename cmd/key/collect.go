@@ -10,16 +10,16 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/migrate/installation/collect"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
+	"likectl/pkg/jobs/keycollect"
 	"likectl/pkg/store/datadir"
 )
 
 func newCollectCmd(cfg *config.Config) *cobra.Command {
 	var read, total atomic.Int64
 	var output cli.Output
-	o := collect.Options{Read: func(rows int) { read.Add(int64(rows)) }, Expect: total.Store}
+	o := keycollect.Options{Read: func(rows int) { read.Add(int64(rows)) }, Expect: total.Store}
 	cmd := &cobra.Command{
 		Use:   "collect",
 		Short: "Delete the text ids of unused items",

@@ -18,7 +18,7 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store/kafka/standin"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/logtest"

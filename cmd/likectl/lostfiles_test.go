@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/migrate/backup"
+	"likectl/pkg/jobs/backup"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/childtest"
 	"likectl/testcontainers/support/longtest"

@@ -14,7 +14,7 @@ import (
 	driver "github.com/segmentio/kafka-go"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/erase"
+	"likectl/pkg/jobs/erase"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/longtest"
 )

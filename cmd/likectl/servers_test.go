@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/erase"
+	"likectl/pkg/jobs/erase"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/logtest"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/changes"
+	"likectl/pkg/jobs/moderation"
 	"likectl/pkg/likes"
-	"likectl/pkg/moderation"
 	"likectl/pkg/store/sqlstore/tables"
 )
 

@@ -12,7 +12,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/moderation"
+	"likectl/pkg/jobs/moderation"
 )
 
 // NewItemCmd returns the command `likectl item`.

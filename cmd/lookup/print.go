@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/moderation"
+	"likectl/pkg/jobs/moderation"
 )
 
 // In the tables below, an empty row starts a section with its own column widths.

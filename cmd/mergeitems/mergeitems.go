@@ -16,7 +16,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/ids"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/itemmerge"
 	"likectl/pkg/likes"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 )
 
 // printPlan prints a plan without executing it, and returns an error if the plan is not feasible.

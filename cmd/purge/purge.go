@@ -12,14 +12,14 @@ import (
 	"likectl/cmd/cli"
 	"likectl/cmd/erase"
 	"likectl/migrate/installation"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/importer"
 )
 
 // purgeOptions are the parsed flags and arguments.
 type purgeOptions struct {
 	// Path is the file that lists the users, or "-" for standard input.
 	Path   string
-	Layout ingest.Layout
+	Layout importer.Layout
 	// Skip makes the command skip bad lines instead of stopping at the first.
 	Skip   bool
 	DryRun bool

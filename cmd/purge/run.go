@@ -14,9 +14,9 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/base/progress"
-	"likectl/pkg/erase"
 	"likectl/pkg/ids"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/erase"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -60,7 +60,7 @@ func runPurge(ctx context.Context, s streams, o purgeOptions) (err error) {
 }
 
 // resolve looks up the stored key of each text id in the list, and puts it in list.IDs.
-func resolve(ctx context.Context, codec ids.Codec, list ingest.Users, dryRun bool) error {
+func resolve(ctx context.Context, codec ids.Codec, list importer.Users, dryRun bool) error {
 	mode := ids.Create
 	if dryRun {
 		mode = ids.Fresh
@@ -72,9 +72,9 @@ func resolve(ctx context.Context, codec ids.Codec, list ingest.Users, dryRun boo
 	return err
 }
 
-func read(ctx context.Context, stdin io.Reader, o purgeOptions, text bool) (ingest.Users, error) {
+func read(ctx context.Context, stdin io.Reader, o purgeOptions, text bool) (importer.Users, error) {
 	list, err := cli.ReadUsers(ctx, stdin, o.Path, o.Layout, text, o.Skip)
-	if _, bad := errors.AsType[*ingest.LineError](err); bad {
+	if _, bad := errors.AsType[*importer.LineError](err); bad {
 		err = fmt.Errorf("%w; correct the line, or leave out bad rows with --on-error skip", err)
 	}
 	return list, err
@@ -169,7 +169,7 @@ type badLine struct {
 	place string
 }
 
-func newReport(o purgeOptions, target string, list ingest.Users) *purgeReport {
+func newReport(o purgeOptions, target string, list importer.Users) *purgeReport {
 	r := &purgeReport{
 		File: o.name(), Target: target, DryRun: o.DryRun, Listed: len(list.IDs), Repeated: list.Repeated, Skipped: list.Skipped, Bad: []badLine{},
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
 	"likectl/pkg/config"
 	"likectl/pkg/store/datadir"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
 )
 
 // serveReadiness answers with the next of the statuses, and for ever with the last.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/reconcile"
+	"likectl/pkg/jobs/reconcile"
 )
 
 // cacheLine is the result of the cache check in JSON.

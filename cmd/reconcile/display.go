@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"likectl/pkg/base/progress"
-	"likectl/pkg/reconcile"
+	"likectl/pkg/jobs/reconcile"
 )
 
 // display shows a scan's notices, and a progress bar for each of its steps.

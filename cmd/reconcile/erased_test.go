@@ -10,7 +10,7 @@ import (
 
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

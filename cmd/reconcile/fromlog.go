@@ -12,7 +12,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/fromlog"
+	"likectl/pkg/jobs/reconcile/fromlog"
 )
 
 // runFromLog compares the databases with the log. With --rewind, it instead moves back the log offsets that the

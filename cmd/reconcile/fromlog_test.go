@@ -26,7 +26,7 @@ import (
 	"likectl/pkg/base/pace"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
-	"likectl/pkg/fromlog"
+	"likectl/pkg/jobs/reconcile/fromlog"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"

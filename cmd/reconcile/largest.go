@@ -3,7 +3,7 @@ package reconcile
 import (
 	"slices"
 
-	"likectl/pkg/reconcile"
+	"likectl/pkg/jobs/reconcile"
 )
 
 // largestShown is how many of the largest differences the summary shows.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/fromlog"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/reconcile/fromlog"
 	"likectl/pkg/likes"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/fromlog"
+	"likectl/pkg/jobs/reconcile/fromlog"
 )
 
 func TestFromLogReportsBusyCounters(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 )
 
 // driftPrinter prints the counters that differ from their number of edges. It prints each counter immediately, so memory

@@ -11,8 +11,8 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 )
 
 // reconcileOptions are the parsed flags and arguments.

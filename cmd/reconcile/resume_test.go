@@ -14,7 +14,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/access/auth"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
 )
 
 // interrupter cancels a command when it prints a text.

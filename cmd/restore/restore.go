@@ -17,11 +17,11 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/backup"
 	"likectl/migrate/installation"
 	"likectl/migrate/installation/profile"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
+	"likectl/pkg/jobs/backup"
 	"likectl/pkg/likes"
 	stored "likectl/pkg/store/sqlstore/profile"
 )

@@ -11,8 +11,8 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/ingest"
-	"likectl/pkg/moderation"
+	"likectl/pkg/jobs/importer"
+	"likectl/pkg/jobs/moderation"
 )
 
 type options struct {
@@ -20,7 +20,7 @@ type options struct {
 	selection   moderation.Retraction
 	users       []string
 	file, since string
-	layout      func() (ingest.Layout, error)
+	layout      func() (importer.Layout, error)
 	noWait      bool
 	output      cli.Output
 }

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/base/progress"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/ids"
-	"likectl/pkg/moderation"
+	"likectl/pkg/jobs/moderation"
 )
 
 type retractReport struct {

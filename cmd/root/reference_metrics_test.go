@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/telemetry"
+	"likectl/pkg/api/telemetry"
 	"likectl/testcontainers/support/porttest"
 )
 

@@ -39,7 +39,7 @@ import (
 	"likectl/cmd/tiers"
 	"likectl/cmd/token"
 	"likectl/cmd/top"
-	"likectl/pkg/telemetry"
+	"likectl/pkg/api/telemetry"
 )
 
 // The help lists commands in the order in which they are added.

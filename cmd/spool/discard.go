@@ -16,10 +16,10 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store/datadir"
 )
 

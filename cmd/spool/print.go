@@ -10,7 +10,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 )
 
 // spoolStatus is the spool's state in JSON.

@@ -13,7 +13,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 )
 
 // maxSpooled limits the page size, since a page is held in memory.

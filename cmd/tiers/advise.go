@@ -17,8 +17,8 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/api/scrape"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/scrape"
 	"likectl/tiers"
 )
 

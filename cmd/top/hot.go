@@ -7,8 +7,8 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
-	"likectl/pkg/adminapi"
-	"likectl/pkg/scrape"
+	"likectl/pkg/api/adminapi"
+	"likectl/pkg/api/scrape"
 )
 
 // hotShown is the maximum number of hot items to display.

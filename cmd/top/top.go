@@ -16,9 +16,9 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/api/scrape"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
-	"likectl/pkg/scrape"
 )
 
 // topOptions are the parsed flags and arguments.

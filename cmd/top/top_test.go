@@ -15,8 +15,8 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/breaker"
-	"likectl/pkg/telemetry"
 )
 
 // until is a writer that calls end once it was written to n times.

@@ -7,11 +7,11 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
+	"likectl/pkg/changes/top"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore/outbox"
 	"likectl/pkg/store/sqlstore/tables"
-	"likectl/pkg/top"
 	"likectl/tiers/tier5"
 )
 

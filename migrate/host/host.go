@@ -13,12 +13,12 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore/tables"
-	"likectl/pkg/telemetry"
 	"likectl/tiers"
 )
 

@@ -8,10 +8,10 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/telemetry"
 )
 
 // Start begins to serve tier t, and takes ownership of it. The host then follows migrations until the caller closes the

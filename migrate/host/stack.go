@@ -10,12 +10,12 @@ import (
 	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/access/visibility"
+	"likectl/pkg/api/httpapi"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 )
 

@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/preload"
+	"likectl/pkg/serving/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/store/listing"
 	"likectl/pkg/store/postgres"

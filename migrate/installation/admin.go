@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
-	"likectl/migrate/backup"
 	"likectl/migrate/sides"
+	"likectl/pkg/jobs/backup"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sqlstore/profile"

@@ -6,13 +6,13 @@ import (
 	"path/filepath"
 
 	"likectl/migrate"
+	"likectl/pkg/api/httpapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
+	"likectl/pkg/changes/top"
 	"likectl/pkg/config"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/top"
 )
 
 // RecordsChanges reports whether a configuration needs the change feed, which the top lists also read.

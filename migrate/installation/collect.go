@@ -5,15 +5,15 @@ import (
 	"errors"
 
 	"likectl/migrate"
-	"likectl/migrate/installation/collect"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/keycollect"
 	"likectl/tiers/tier5"
 )
 
 // CollectIDs deletes the text ids of unused items in all regions.
-func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum collect.Summary, err error) {
+func CollectIDs(ctx context.Context, cfg config.Config, o keycollect.Options) (sum keycollect.Summary, err error) {
 	t, err := OpenTier(ctx, cfg, Options{})
 	if err != nil {
 		return sum, err
@@ -55,7 +55,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 	if t.onSQLite() { // SQLite has no statistics
 		o.Expect = nil
 	}
-	c := collect.Collector{
+	c := keycollect.Collector{
 		Options:    o,
 		Names:      t.Stores.SpreadRows(),
 		Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide},
@@ -92,7 +92,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 
 // requireStopped fails if an instance is registered in any Postgres database. An embedded store is protected by
 // the data folder's lock instead.
-func requireStopped(ctx context.Context, all []collect.Database) error {
+func requireStopped(ctx context.Context, all []keycollect.Database) error {
 	for _, db := range all {
 		registry, shared := db.(migrate.Registry)
 		if !shared {

@@ -8,7 +8,7 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 )
 
 // Diagnose runs the checks of `doctor`.

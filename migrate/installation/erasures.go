@@ -7,7 +7,7 @@ import (
 	"likectl/migrate/internal/remains"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )

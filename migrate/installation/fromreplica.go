@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
-	"likectl/migrate/backup"
 	"likectl/migrate/internal/fromreplica"
+	"likectl/pkg/jobs/backup"
 )
 
 // readReplicas makes backups and scans of edges read the replicas.

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/tiers/tier2"
 )
 

@@ -17,14 +17,14 @@ import (
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
-	"likectl/pkg/hot"
 	"likectl/pkg/ids"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/erase"
+	"likectl/pkg/jobs/itemmerge"
+	"likectl/pkg/jobs/moderation"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/moderation"
-	"likectl/pkg/reconcile"
-	"likectl/pkg/rules"
+	"likectl/pkg/serving/hot"
+	"likectl/pkg/serving/writerules"
 	"likectl/pkg/store"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlstore/tables"
@@ -163,7 +163,7 @@ func (at Target) With(ctx context.Context, o Options, do func(*Installation) err
 type Description struct {
 	Types  likes.ItemTypes
 	Text   ids.Text
-	Groups rules.Groups
+	Groups writerules.Groups
 }
 
 // Describe returns the service's description. It neither creates nor locks a store.
@@ -173,7 +173,7 @@ func (at Target) Describe(ctx context.Context) (d Description, err error) {
 	}
 	cfg := peekProfile(ctx, at.Config).Complete(at.Config)
 	d.Text = at.Config.IDs.Text()
-	d.Groups = rules.NewGroups(cfg.Counters.Recorded().Groups())
+	d.Groups = writerules.NewGroups(cfg.Counters.Recorded().Groups())
 	d.Types, err = cfg.ItemTypes()
 	return d, err
 }

@@ -13,7 +13,7 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/fromlog"
+	"likectl/pkg/jobs/reconcile/fromlog"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/datadir"

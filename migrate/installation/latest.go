@@ -10,7 +10,7 @@ import (
 	"likectl/migrate/internal/backends"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/listing"

@@ -10,7 +10,7 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlite"
 )

@@ -9,9 +9,9 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 	"likectl/pkg/ids"
-	"likectl/pkg/reconcile"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore/tables"
 )

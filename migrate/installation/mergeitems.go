@@ -8,7 +8,7 @@ import (
 
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"

@@ -1,6 +1,6 @@
 package installation
 
-import "likectl/pkg/moderation"
+import "likectl/pkg/jobs/moderation"
 
 // Moderator returns the look-ups and retractions on the tier's stores.
 func (t *Tier) Moderator() moderation.Moderator {

@@ -8,9 +8,9 @@ import (
 
 	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/sides"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/telemetry"
 )
 
 // When no server runs on a data folder, nothing applies its spool and its log, or copies changes between its

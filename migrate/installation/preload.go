@@ -2,13 +2,13 @@ package installation
 
 import (
 	"likectl/pkg/access/visibility"
-	"likectl/pkg/near"
-	"likectl/pkg/preload"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/preload"
 	"likectl/pkg/store/postgres"
 )
 
 // Records returns the table in which the tier keeps the text ids, visibility and counts of items.
-func (t *Tier) Records() *near.Records {
+func (t *Tier) Records() *localcache.Records {
 	if t.records == nil && t.Tier != nil {
 		if cached, ok := t.Service.(preload.Counts); ok {
 			counts, _ := cached.Near()
@@ -16,7 +16,7 @@ func (t *Tier) Records() *near.Records {
 		}
 	}
 	if t.records == nil {
-		t.records = near.NewRecords(t.Config.Near.Items())
+		t.records = localcache.NewRecords(t.Config.Near.Items())
 	}
 	return t.records
 }

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"likectl/migrate/regionsync"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/store/sqlstore/tables"
-	"likectl/pkg/telemetry"
 	"likectl/tiers/tier5"
 )
 

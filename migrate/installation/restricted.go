@@ -7,7 +7,7 @@ import (
 	"likectl/migrate"
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore/tables"
 )

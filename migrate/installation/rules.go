@@ -5,29 +5,29 @@ import (
 	"errors"
 	"time"
 
+	"likectl/pkg/api/httpapi"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
-	"likectl/pkg/rules"
+	"likectl/pkg/serving/writerules"
 	"likectl/pkg/store"
 )
 
 // Writer returns the write path for requests and imports.
-func (t *Tier) Writer() *rules.Writer {
+func (t *Tier) Writer() *writerules.Writer {
 	w, merges := t.Rules(), t.ItemMerges()
 	w.Merged, w.MergedUsers = merges.Merged, merges.MergedUsers
 	return w
 }
 
 // Conflicts returns the check with which a reconcile finds conflicting votes in exclusive groups.
-func (t *Tier) Conflicts() rules.Conflicts {
+func (t *Tier) Conflicts() writerules.Conflicts {
 	w := t.Rules()
 	clears := &agreedClears{t: t, next: w.Next}
 	w.Next = clears.apply
-	return rules.Conflicts{Writer: w, Walker: t.Walker, Barrier: t.backlogs.AwaitLocal}
+	return writerules.Conflicts{Writer: w, Walker: t.Walker, Barrier: t.backlogs.AwaitLocal}
 }
 
 // APICounters returns the counters that the API exposes.

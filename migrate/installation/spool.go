@@ -7,7 +7,7 @@ import (
 
 	"likectl/migrate/internal/backlogs"
 	"likectl/pkg/base/usageerr"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store/datadir"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 )
 
 // Substitutes names the servers that a tier needs, and that this process replaces.

@@ -12,13 +12,13 @@ import (
 	"likectl/migrate/internal/derived"
 	"likectl/migrate/internal/peers"
 	"likectl/migrate/sides"
+	"likectl/pkg/api/httpapi"
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/tiers"
@@ -57,7 +57,7 @@ type Tier struct {
 	kafka    kafka.Config    // the log's configuration, set by openLog
 
 	dictionary *ids.Dictionary // nil without text ids
-	records    *near.Records
+	records    *localcache.Records
 }
 
 func newTier(cfg config.Config, o Options) *Tier {

@@ -9,7 +9,7 @@ import (
 	"likectl/migrate/internal/topics"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"

@@ -7,7 +7,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 )
 
 // UnknownSpools is [migrate.UnknownSpools] for this installation.

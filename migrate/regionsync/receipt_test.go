@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"likectl/migrate/internal/copies"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/changes"
-	"likectl/pkg/erase"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/derived"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore/tables"
@@ -58,8 +58,8 @@ func TestAnErasureGetsItsReceiptBehindASlowLink(t *testing.T) {
 	}
 	serve(own, farHome)
 	erasures, db := serve(home, farOwn), home.Databases[0]
-	queues := &copies.Region{
-		Databases: []copies.Database{db}, Feed: &changes.Feed{Databases: []changes.Database{db}},
+	queues := &derived.Region{
+		Databases: []derived.Database{db}, Feed: &changes.Feed{Databases: []changes.Database{db}},
 		Followers: []string{tier5.FollowerName("own")}, Followed: home.CatalogTables(),
 	}
 	receipts, err := erase.NewLocal(erasures, erase.ReceiptConfig{

@@ -11,7 +11,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"

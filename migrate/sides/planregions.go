@@ -11,7 +11,7 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 )
 
 // describeRegions sets the serving side's regions to the service's current ones.

@@ -8,7 +8,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/config"
-	"likectl/pkg/fromlog"
+	"likectl/pkg/jobs/reconcile/fromlog"
 	"likectl/pkg/placement"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"

@@ -7,7 +7,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 	"likectl/pkg/store/sqlstore/profile"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 )
 
 // clientSettings returns the settings that clients rely on, but that the store does not record.

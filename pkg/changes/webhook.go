@@ -20,7 +20,6 @@ import (
 	"likectl/pkg/base/fileio"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/retry"
-	"likectl/pkg/internal/websign"
 	"likectl/pkg/store/sqlstore/outbox"
 )
 
@@ -72,7 +71,7 @@ func (h Webhook) Secrets() (keys [][]byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if keys, err = websign.WebhookKeys(string(text)); err != nil {
+	if keys, err = WebhookKeys(string(text)); err != nil {
 		return nil, fmt.Errorf("%s: %w", h.SecretFile, err)
 	}
 	return keys, nil
@@ -303,7 +302,7 @@ func (h Webhook) request(ctx context.Context, b batch, gapID int64) (*http.Reque
 	now := strconv.FormatInt(time.Now().Unix(), 10)
 	signatures := make([]string, len(keys))
 	for i, key := range keys {
-		signatures[i] = websign.WebhookSignature(key, id, now, body)
+		signatures[i] = WebhookSignature(key, id, now, body)
 	}
 	req.Header = http.Header{
 		"Content-Type": {"application/json"}, "User-Agent": {"likectl"},

@@ -12,8 +12,8 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/ratelimit"
+	"likectl/pkg/api/httpapi"
 	"likectl/pkg/client"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/likes"
-	"likectl/pkg/version"
 	"likectl/testcontainers/support/memory"
 )
 
@@ -17,7 +17,7 @@ import (
 func exampleServer(user likes.UserID) (*httptest.Server, string) {
 	secret, log := make([]byte, auth.SecretSize), slog.New(slog.DiscardHandler)
 	authority, err1 := auth.New(auth.Default(secret))
-	versions, err2 := version.New(secret)
+	versions, err2 := versiontoken.New(secret)
 	api, err3 := httpapi.New(httpapi.Config{
 		Service: memory.New(), Auth: authority, Versions: versions, Types: likes.DefaultItemTypes(),
 		Health: httpapi.NewHealth(log, nil), Limits: httpapi.DefaultLimits(), Logger: log,

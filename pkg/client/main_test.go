@@ -14,10 +14,10 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/pkg/access/auth"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/client"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
-	"likectl/pkg/version"
 	"likectl/testcontainers/support/memory"
 )
 
@@ -105,7 +105,7 @@ func newFixture(t *testing.T, change ...func(*httpapi.Config)) *fixture {
 	var err error
 	f.auth, err = auth.New(auth.Default(secret))
 	require.NoError(t, err)
-	versions, err := version.New(secret)
+	versions, err := versiontoken.New(secret)
 	require.NoError(t, err)
 	log := slog.New(slog.DiscardHandler)
 	cfg := httpapi.Config{

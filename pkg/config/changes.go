@@ -12,7 +12,7 @@ import (
 
 	"likectl/pkg/access/httpcall"
 	"likectl/pkg/changes"
-	"likectl/pkg/internal/defaults"
+	"likectl/pkg/config/defaults"
 	"likectl/pkg/likes"
 )
 

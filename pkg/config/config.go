@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"likectl/pkg/base/batch"
-	"likectl/pkg/erase"
-	"likectl/pkg/internal/defaults"
+	"likectl/pkg/config/defaults"
+	"likectl/pkg/jobs/erase"
 )
 
 // Config holds all settings. A test checks that every field has a doc tag, a default in [Default], and an entry in the

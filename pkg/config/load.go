@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/viper"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/erase"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
 )
 

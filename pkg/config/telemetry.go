@@ -3,7 +3,7 @@ package config
 import (
 	"log/slog"
 
-	"likectl/pkg/tracing"
+	"likectl/pkg/api/tracing"
 )
 
 // check reports every invalid key. It checks sample_ratio even if tracing is off, so that mistakes show early.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/access/httpcall"
-	"likectl/pkg/internal/defaults"
+	"likectl/pkg/config/defaults"
 )
 
 // Visibility configures access checks for items.

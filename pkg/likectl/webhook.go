@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"likectl/pkg/internal/websign"
+	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 )
 
@@ -23,7 +23,7 @@ const (
 // VerifyWebhook reads a webhook's request, checks its signature and age, and returns its changes. The secrets are the
 // content of the webhook's secret file. A message can arrive twice, so drop duplicates by each change's ID.
 func VerifyWebhook(r *http.Request, secrets string) (Batch, error) {
-	keys, err := websign.WebhookKeys(secrets)
+	keys, err := changes.WebhookKeys(secrets)
 	if err != nil {
 		return Batch{}, likes.Errorf(ErrInvalid, "the webhook's secret: %w", err)
 	}
@@ -36,7 +36,7 @@ func VerifyWebhook(r *http.Request, secrets string) (Batch, error) {
 		return Batch{}, likes.Errorf(ErrInvalid, "read the webhook: %w", err)
 	}
 	for _, key := range keys {
-		want := websign.WebhookSignature(key, r.Header.Get("Webhook-Id"), sent, body)
+		want := changes.WebhookSignature(key, r.Header.Get("Webhook-Id"), sent, body)
 		for signature := range strings.FieldsSeq(r.Header.Get("Webhook-Signature")) {
 			if hmac.Equal([]byte(signature), []byte(want)) {
 				var message struct{ Data Batch }

@@ -90,7 +90,7 @@ if never:
 END
 }
 
-streams=(--exclude-path /v1/stream --exclude-path /v1/ws) # they never end; pkg/httpapi tests them
+streams=(--exclude-path /v1/stream --exclude-path /v1/ws) # they never end; pkg/api/httpapi tests them
 generate user openapi "$user" 0.05 --exclude-path '/v1/likes:batch' --exclude-tag catalog "${streams[@]}"
 generate service typed "$service" 0.9 --exclude-tag catalog "${streams[@]}"
 # The catalog comes last, since it deletes and hides the items that the others ask for. Few of its generated requests are

@@ -6,7 +6,7 @@
 //
 // A like must be durable and counted before it is acknowledged. With one transaction per like, each like of a popular
 // item would wait for the counter's row lock until the previous commit had reached the disk. Tier 1 therefore commits
-// likes in batches (pkg/writepath):
+// likes in batches (pkg/serving/writepath):
 //
 //	Apply → validate → lane by item → batch → fold → one transaction → results
 //	Counts, Has, Likers, LikedBy → one query

@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/version"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
 )
@@ -54,7 +54,7 @@ func TestAFeedIsOneStatement(t *testing.T) {
 	s := start(t, db, tiers.Postgres, 1, limits)
 	authority, err := auth.New(auth.Default(secret))
 	require.NoError(t, err)
-	versions, err := version.New(secret)
+	versions, err := versiontoken.New(secret)
 	require.NoError(t, err)
 	api, err := httpapi.New(httpapi.Config{
 		Service: s, Auth: authority, Versions: versions, Types: likes.DefaultItemTypes(),

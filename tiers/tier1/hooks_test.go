@@ -10,9 +10,9 @@ import (
 
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/writepath"
 	"likectl/tiers"
 	"likectl/tiers/tier1"
 )

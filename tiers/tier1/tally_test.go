@@ -9,9 +9,9 @@ import (
 
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
 	"likectl/tiers/tier1"

@@ -4,8 +4,8 @@ import (
 	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
-	"likectl/pkg/writepath"
 )
 
 // Store is the database interface that tier 1 needs.

@@ -13,8 +13,8 @@ import (
 
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/writepath"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 )

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
-	"likectl/pkg/preload"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/preload"
 	"likectl/pkg/store"
 )
 
@@ -16,7 +16,7 @@ func (s *Service) generation() int64 { return int64(s.setGeneration(likes.Epoch(
 
 // Near implements [preload.Counts]. While the caches are strained it names no generation, so that outdated counts take
 // their turns instead of being preloaded.
-func (s *Service) Near() (*near.Counts, int64) {
+func (s *Service) Near() (*localcache.Counts, int64) {
 	if s.strained() {
 		return s.counts, 0
 	}

@@ -8,7 +8,7 @@ import (
 
 	"likectl/pkg/base/batch"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/tier2"
@@ -69,5 +69,5 @@ func watched(d *tier2.Deps, b *batch.Config) {
 
 type watchedCells struct {
 	countedCells
-	near.ChangeLog
+	localcache.ChangeLog
 }

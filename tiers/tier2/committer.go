@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"likectl/pkg/base/killpoint"
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/sharedcache"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
-	"likectl/pkg/writepath"
 )
 
 // committer is the store that package writepath commits to. It updates the cache after each commit.
@@ -63,13 +63,13 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 }
 
 // keepWritten stores the new values in the in-process cache, and returns the counts for Redis.
-func (s *Service) keepWritten(writes []store.Write, out []store.Written, began time.Time) *cells.Batch {
+func (s *Service) keepWritten(writes []store.Write, out []store.Written, began time.Time) *sharedcache.Batch {
 	var epoch likes.Epoch // the transaction's epoch; an unwritten counter has none
 	for i := range out {
 		epoch = max(epoch, out[i].Version.Epoch)
 	}
 	s.newEpoch(epoch)
-	b := &cells.Batch{Keys: make([]store.CellKey, 0, len(writes)), Values: make([]store.CellValue, 0, len(writes))}
+	b := &sharedcache.Batch{Keys: make([]store.CellKey, 0, len(writes)), Values: make([]store.CellValue, 0, len(writes))}
 	for i := range writes {
 		e := writes[i].Edge
 		if out[i].Erased {
@@ -135,7 +135,7 @@ func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store
 	}
 	if clean, err := s.refresh(ctx, []store.Dirty{dirty}); err == nil {
 		for _, row := range clean {
-			s.cleaner.add(row, new(cells.Batch), time.Time{}, nil)
+			s.cleaner.add(row, new(sharedcache.Batch), time.Time{}, nil)
 		}
 	}
 	return nil // the writes are committed; the next scan handles any remaining dirty row
@@ -163,7 +163,7 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 	if _, err := s.commit(ctx, func(ctx context.Context) error { return s.primary.Add(ctx, adds, &row, out) }); err != nil {
 		return err
 	}
-	b := new(cells.Batch)
+	b := new(sharedcache.Batch)
 	for i := range adds {
 		if i > 0 && adds[i-1].Key == adds[i].Key {
 			continue

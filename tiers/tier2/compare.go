@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"likectl/pkg/reconcile"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/store"
 )
 

@@ -19,7 +19,7 @@
 //
 // A cache entry (cell) holds a count or an edge, plus the leases (marks) of operations that are filling it; see
 // [store.Cells]. Committing a batch waits for one round trip to Redis. A cache miss costs four round trips, which
-// concurrent reads share (pkg/near, [cells.SharedReader]).
+// concurrent reads share (pkg/serving/localcache, [sharedcache.SharedReader]).
 //
 // A commit takes no leases. It updates counts that are already cached, and deletes the entries of its edges. This
 // revokes the leases of concurrent readers, so they cannot store an outdated value (rule R2 below). While writes

@@ -5,10 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -98,9 +97,9 @@ func (s *Service) pass(ctx context.Context) (total int, err error) {
 // refresh updates the cache entries listed in the dirty rows with current values from the primary. It takes no leases.
 // It returns the ids of the fully refreshed rows, and an error if any remain.
 func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
-	counters, edges := cells.DirtyKeys(rows)
+	counters, edges := sharedcache.DirtyKeys(rows)
 	keys, failed := slices.Concat(counters, edges), make(map[store.CellKey]bool)
-	b := cells.Batch{Values: make([]store.CellValue, min(len(keys), stateKeys))}
+	b := sharedcache.Batch{Values: make([]store.CellValue, min(len(keys), stateKeys))}
 	for part := range slices.Chunk(keys, stateKeys) {
 		b.Keys, b.Values = part, b.Values[:len(part)]
 		if err := s.state(ctx, b.Keys, b.Values); err != nil {
@@ -118,10 +117,10 @@ func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int6
 	if _, err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
 		return nil, err
 	}
-	if err := s.changes.Announce(ctx, changelog.AppendCounts(nil, counters)); err != nil {
+	if err := s.changes.Announce(ctx, sharedcache.AppendCounts(nil, counters)); err != nil {
 		return nil, err
 	}
-	return cells.Cleaned(rows, failed), err
+	return sharedcache.Cleaned(rows, failed), err
 }
 
 // state reads the current values for cache entries from the primary.

@@ -5,15 +5,15 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/usersets"
 )
 
 // fetchMissing fetches the edges that memory cannot answer. turn says how the read waits in the primary's queue.
-func (s *Service) fetchMissing(ctx context.Context, turn fallback.Turn, set usersets.Set, keys []likes.Edge, from *Reads) []near.Answer[edge] {
-	answers := make([]near.Answer[edge], len(keys))
+func (s *Service) fetchMissing(ctx context.Context, turn fallback.Turn, set usersets.Set, keys []likes.Edge, from *Reads) []localcache.Answer[edge] {
+	answers := make([]localcache.Answer[edge], len(keys))
 	switch {
 	case set != "":
 		// Go to the primary. A set shows another instance's like at once, and a cache entry or a running fetch may be older.
@@ -22,7 +22,7 @@ func (s *Service) fetchMissing(ctx context.Context, turn fallback.Turn, set user
 		s.fetchEdges(ctx, turn, keys, answers, from)
 	default:
 		// Join the running fetches of the same edges.
-		s.edgeFlights.Do(ctx, keys, answers, func(keys []likes.Edge, out []near.Answer[edge]) { s.fetchEdges(ctx, turn, keys, out, from) })
+		s.edgeFlights.Do(ctx, keys, answers, func(keys []likes.Edge, out []localcache.Answer[edge]) { s.fetchEdges(ctx, turn, keys, out, from) })
 	}
 
 	if turn != fallback.Direct {
@@ -34,7 +34,7 @@ func (s *Service) fetchMissing(ctx context.Context, turn fallback.Turn, set user
 // fetchEdges reads edges from Redis, and falls back to the primary for entries that are missing or being written. Redis
 // has only recently written edges, so a read of many edges would nearly always need the primary too. Such a read skips
 // Redis.
-func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, keys []likes.Edge, out []near.Answer[edge], from *Reads) {
+func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, keys []likes.Edge, out []localcache.Answer[edge], from *Reads) {
 	if len(keys) > fewEdges || !s.cacheTrusted() || !s.cache.Up() {
 		s.fetchStored(ctx, turn, keys, out, from)
 		return
@@ -54,8 +54,8 @@ func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, keys []lik
 		return
 	}
 
-	stored := make([]near.Answer[edge], len(missing))
-	s.fetchStored(ctx, turn, near.Pick(keys, missing), stored, from)
+	stored := make([]localcache.Answer[edge], len(missing))
+	s.fetchStored(ctx, turn, localcache.Pick(keys, missing), stored, from)
 	for n, i := range missing {
 		out[i] = stored[n]
 	}
@@ -74,7 +74,7 @@ func (s *Service) edgeUsable(e likes.Edge, entry store.Cell, readAt time.Time) b
 }
 
 // fetchStored reads edges from the primary into out and the in-process cache. If that fails, it returns their last known states.
-func (s *Service) fetchStored(ctx context.Context, turn fallback.Turn, keys []likes.Edge, out []near.Answer[edge], from *Reads) {
+func (s *Service) fetchStored(ctx context.Context, turn fallback.Turn, keys []likes.Edge, out []localcache.Answer[edge], from *Reads) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/ownedges"
@@ -119,7 +119,7 @@ func (s *Service) justWritten(e likes.Edge) bool {
 
 // answerFetched builds the answer for a fetched edge. A newer state in the in-process cache or the spool takes precedence.
 // If the fetch has failed, only the spool can answer.
-func (s *Service) answerFetched(e likes.Edge, fetched near.Answer[edge], from *Reads) likes.Membership {
+func (s *Service) answerFetched(e likes.Edge, fetched localcache.Answer[edge], from *Reads) likes.Membership {
 	if fetched.Err != nil {
 		if spooled, ok := s.spooledEdge(e); ok {
 			from.Stale++

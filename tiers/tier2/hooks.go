@@ -3,8 +3,8 @@ package tier2
 import (
 	"time"
 
-	"likectl/pkg/cells"
-	"likectl/pkg/writepath"
+	"likectl/pkg/serving/sharedcache"
+	"likectl/pkg/serving/writepath"
 )
 
 // Hooks are optional callbacks for metrics.
@@ -15,7 +15,7 @@ type Hooks struct {
 	// Degraded is called for n counts or edges that were not read, because the database was busy.
 	Degraded func(kind string, n int)
 	// Told is called after each request that leases or writes n cache entries.
-	Told cells.Observer
+	Told sharedcache.Observer
 	// Drained is called after every pass over the dirty rows. A nil error means that the pass was complete.
 	Drained func(rows int, took time.Duration, err error)
 	// Spooled is called after n operations were spooled, and Replayed after n left the spool.

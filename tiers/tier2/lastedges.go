@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/ownedges"
 )
 
 // fetchElsewhere answers a read that the primary has failed, or has had no turn for.
-func (s *Service) fetchElsewhere(ctx context.Context, keys []likes.Edge, cause error, out []near.Answer[edge], from *Reads) {
+func (s *Service) fetchElsewhere(ctx context.Context, keys []likes.Edge, cause error, out []localcache.Answer[edge], from *Reads) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout) // the primary may have used it up
 	defer cancel()
 
@@ -32,7 +32,7 @@ func (s *Service) fetchElsewhere(ctx context.Context, keys []likes.Edge, cause e
 }
 
 // lastEdges returns the last known states. An unknown edge is an error, never "not liked". replicated may be nil.
-func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, replicated []edge, cause error, out []near.Answer[edge]) {
+func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, replicated []edge, cause error, out []localcache.Answer[edge]) {
 	cached := s.cache.Get(ctx, keys)
 	set := s.sets.Last(ctx, keys[0].User)
 	setGone := s.sets != nil && set == ""

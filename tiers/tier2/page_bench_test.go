@@ -14,13 +14,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/base/clock"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/standin"
-	"likectl/pkg/version"
 	"likectl/testcontainers/support/configtest"
 	"likectl/tiers"
 	"likectl/tiers/tier2"
@@ -52,7 +52,7 @@ func (s *sink) WriteHeader(status int)      { s.status = status }
 
 func apiOver(b *testing.B, s likes.Service) *httpapi.API {
 	b.Helper()
-	versions, err := version.New(make([]byte, auth.SecretSize))
+	versions, err := versiontoken.New(make([]byte, auth.SecretSize))
 	require.NoError(b, err)
 	logger := slog.New(slog.DiscardHandler)
 	api, err := httpapi.New(httpapi.Config{ // without Auth: nobody sends a token

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
 )
 
@@ -25,7 +25,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 }
 
 // CountsFrom is PageCounts for a request that has already looked its items' records up.
-func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
+func (s *Service) CountsFrom(ctx context.Context, copies *localcache.Copies, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
 	if !likes.ValidCountsPage(counters, items, out) {
 		return
 	}
@@ -61,8 +61,8 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 
 	// Fetch the others together, or join fetches that are already running.
 	if len(keys) > 0 {
-		answers := make([]near.Answer[count], len(keys))
-		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.countReads.Fetch(ctx, keys, out) })
+		answers := make([]localcache.Answer[count], len(keys))
+		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []localcache.Answer[count]) { s.countReads.Fetch(ctx, keys, out) })
 		now := time.Now()
 		for i, a := range answers {
 			out[at[i]] = s.countOf(keys[i], a, now, &from)
@@ -73,7 +73,7 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 
 // countOf returns the fetched count, or a newer one that this process has
 // written meanwhile.
-func (s *Service) countOf(k store.Key, a near.Answer[count], now time.Time, from *Reads) likes.Count {
+func (s *Service) countOf(k store.Key, a localcache.Answer[count], now time.Time, from *Reads) likes.Count {
 	if a.Err != nil {
 		from.Failed++
 		return likes.Count{Err: a.Err}
@@ -95,7 +95,7 @@ func (s *Service) countOf(k store.Key, a near.Answer[count], now time.Time, from
 }
 
 // cached reads counts from Redis into out, and returns the indexes of the misses.
-func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) []int {
+func (s *Service) cached(ctx context.Context, keys []store.Key, out []localcache.Answer[count]) []int {
 	began := time.Now()
 	asOf := s.clock.Time()
 	missing := make([]int, 0, len(keys))
@@ -125,11 +125,11 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 // fill takes cache leases, reads the counts from the primary, and caches them. A concurrent caller cannot join a fill
 // that has already started, because a lease must precede its read (rule R2 in doc.go).
 func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error {
-	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
+	b := sharedcache.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
 	for i, k := range keys {
 		b.Keys[i] = store.CellOf(k)
 	}
-	var lease cells.Marked
+	var lease sharedcache.Marked
 	if s.cacheTrusted() {
 		lease = s.cache.Mark(ctx, &b)
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/base/retry"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
 	"likectl/pkg/store/fold"
-	"likectl/pkg/writepath"
 )
 
 // While the primary is down, each write gets its final timestamp (clock) and is spooled. Timestamps must be in the same

@@ -12,14 +12,13 @@ import (
 
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/clock"
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/sharedcache"
+	"likectl/pkg/serving/spool"
+	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
 	"likectl/pkg/store/listing"
-	"likectl/pkg/writepath"
-	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/usersets"
 )
@@ -71,18 +70,18 @@ type Service struct {
 
 	primary      Primary
 	stored       edgeReader
-	cache        *cells.Cache
+	cache        *sharedcache.Cache
 	clock        *clock.Clock
 	spool        spool.Queue
 	replica      Replica
 	replicaAsOf  func() time.Time
 	primaryGuard breaker.Breaker
-	counts       *near.Counts
-	changes      *changelog.ChangeLog
+	counts       *localcache.Counts
+	changes      *sharedcache.ChangeLog
 	watches      bool // whether counts are kept until they change
-	edges        *near.Cache[likes.Edge, edge]
-	countFlights *near.Flights[store.Key, count]
-	edgeFlights  *near.Flights[likes.Edge, edge]
+	edges        *localcache.Cache[likes.Edge, edge]
+	countFlights *localcache.Flights[store.Key, count]
+	edgeFlights  *localcache.Flights[likes.Edge, edge]
 	sets         *usersets.Cache
 	setSource    store.SetSource
 	edgeReader   store.RegisterReader
@@ -109,7 +108,7 @@ func Start(d Deps, contract likes.Contract, cfg Config, hooks Hooks) (*Service, 
 }
 
 func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (*Service, error) {
-	fresh, err := near.FreshFor(cfg.NearFresh, t.nearFresh)
+	fresh, err := localcache.FreshFor(cfg.NearFresh, t.nearFresh)
 	if err != nil {
 		return nil, err
 	}
@@ -118,9 +117,9 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s := &Service{
 		contract: contract, hooks: hooks, timing: t, started: time.Now(), clock: d.Clock, spool: d.Spool,
 		primary: d.Primary, stored: d.Stored, replica: d.Replica, replicaAsOf: d.ReplicaAsOf,
-		cache:        cells.New(d.Cells, d.CacheGuard, hooks.Told),
-		countFlights: near.NewFlights[store.Key, count](joinFor),
-		edgeFlights:  near.NewFlights[likes.Edge, edge](joinFor),
+		cache:        sharedcache.New(d.Cells, d.CacheGuard, hooks.Told),
+		countFlights: localcache.NewFlights[store.Key, count](joinFor),
+		edgeFlights:  localcache.NewFlights[likes.Edge, edge](joinFor),
 		primaryGuard: breaker.OrTrusted(d.PrimaryGuard),
 	}
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
@@ -137,14 +136,14 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	}
 
 	// Open the in-process caches.
-	recent, edges, err := near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, near.OlderCount, olderEdge)
+	recent, edges, err := localcache.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, localcache.OlderCount, olderEdge)
 	if err != nil {
 		return nil, err
 	}
 	s.edges = edges
-	s.counts = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters))
+	s.counts = localcache.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters))
 	s.counts.UseValues(d.Clock.Time)
-	s.changes = changelog.ChangeLogOf(d.Cells, d.CacheGuard)
+	s.changes = sharedcache.ChangeLogOf(d.Cells, d.CacheGuard)
 	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
 
 	s.openFallbacks()

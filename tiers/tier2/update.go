@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
 )
 
 // startUpdate notes a commit's writes in their users' sets, and queues the other cache updates. It does so in the background,
 // so that the lane is free for the next batch. [Service.awaitUpdates] waits for it.
-func (s *Service) startUpdate(ctx context.Context, row int64, counts *cells.Batch, began time.Time, writes []store.Write) {
+func (s *Service) startUpdate(ctx context.Context, row int64, counts *sharedcache.Batch, began time.Time, writes []store.Write) {
 	done := make(chan struct{})
 	earlier := s.updated.Swap(&done)
 	go func() {
@@ -50,19 +50,19 @@ type cleaner struct {
 
 type bulk struct {
 	rows   []int64
-	counts []near.Change
+	counts []localcache.Change
 	edges  []store.CellKey
 }
 
 // add queues a transaction. Its row is 0 if it must not be deleted. If the queue is full, a later scan does the work instead.
-func (c *cleaner) add(row int64, counts *cells.Batch, began time.Time, writes []store.Write) {
+func (c *cleaner) add(row int64, counts *sharedcache.Batch, began time.Time, writes []store.Write) {
 	c.mu.Lock()
 	if max(len(c.rows), len(c.counts), len(c.edges)) < maxUncleaned {
 		if row != 0 {
 			c.rows = append(c.rows, row)
 		}
 		for i, k := range counts.Keys {
-			c.counts = append(c.counts, near.Change{Key: store.KeyOf(k), Value: counts.Values[i], Read: began})
+			c.counts = append(c.counts, localcache.Change{Key: store.KeyOf(k), Value: counts.Values[i], Read: began})
 		}
 		for i := range writes {
 			c.edges = append(c.edges, writes[i].Edge)
@@ -102,12 +102,12 @@ func (s *Service) cleanQueued(ctx context.Context) {
 	confirmed := true
 	for from := 0; from < len(counts.Keys); from += stateKeys {
 		to := min(from+stateKeys, len(counts.Keys))
-		if !s.cache.Offer(ctx, &cells.Batch{Keys: counts.Keys[from:to], Values: counts.Values[from:to]}) {
+		if !s.cache.Offer(ctx, &sharedcache.Batch{Keys: counts.Keys[from:to], Values: counts.Values[from:to]}) {
 			confirmed = false
 		}
 	}
 	for edges := range slices.Chunk(b.edges, 4*stateKeys) {
-		if s.cache.Drop(ctx, &cells.Batch{Keys: edges}) != 0 {
+		if s.cache.Drop(ctx, &sharedcache.Batch{Keys: edges}) != 0 {
 			confirmed = false
 		}
 	}
@@ -119,13 +119,13 @@ func (s *Service) cleanQueued(ctx context.Context) {
 	if max(len(counts.Keys), len(b.edges)) < s.timing.bulk {
 		s.fillWritten(ctx, slices.Concat(counts.Keys, b.edges)) // first, because other instances read what is announced
 	}
-	if s.changes.Announce(ctx, near.Announcement(b.counts)) == nil {
+	if s.changes.Announce(ctx, localcache.Announcement(b.counts)) == nil {
 		_ = s.remove(ctx, b.rows)
 	}
 }
 
 // newestCounts returns the newest value of each changed counter, in key order.
-func newestCounts(changes []near.Change) (counts cells.Batch) {
+func newestCounts(changes []localcache.Change) (counts sharedcache.Batch) {
 	newest := make(map[store.Key]store.CellValue, len(changes))
 	for _, c := range changes {
 		if old, ok := newest[c.Key]; !ok || old.Before(c.Value) {
@@ -144,7 +144,7 @@ func (s *Service) fillWritten(ctx context.Context, keys []store.CellKey) {
 	ctx, cancel := context.WithTimeout(ctx, s.timing.readTimeout)
 	defer cancel()
 	slices.SortFunc(keys, likes.Edge.Compare)
-	b := cells.Batch{Keys: slices.Compact(keys)}
+	b := sharedcache.Batch{Keys: slices.Compact(keys)}
 	b.Values = make([]store.CellValue, len(b.Keys))
 	if lease := s.cache.Mark(ctx, &b); lease.Placed() && s.state(ctx, b.Keys, b.Values) == nil {
 		s.cache.Put(ctx, lease, &b)

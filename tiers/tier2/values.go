@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 )
 
 // count is a count in the in-process cache.
-type count = near.Count
+type count = localcache.Count
 
 // edge is an edge in the in-process cache.
 type edge struct {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/simtest"
 )
@@ -158,7 +158,7 @@ func (c valuesCache) Put(ctx context.Context, id store.MarkID, keys []store.Cell
 func (c valuesCache) Announce(ctx context.Context, keys []store.Key) error {
 	if c.of.broken == deletionValue && len(keys) == 1 {
 		c.of.Mu.Lock()
-		keys = near.Announcement([]near.Change{{Key: keys[0], Value: c.of.hold(store.CellOf(keys[0])), Read: time.Now()}})
+		keys = localcache.Announcement([]localcache.Change{{Key: keys[0], Value: c.of.hold(store.CellOf(keys[0])), Read: time.Now()}})
 		c.of.Mu.Unlock()
 	}
 	if !store.IsPassing(ctx) {

@@ -15,8 +15,8 @@ import (
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/longtest"

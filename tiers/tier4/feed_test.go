@@ -18,17 +18,17 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/visibility"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/config"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/preload"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/preload"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sharding/multidb"
-	"likectl/pkg/version"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
 )
@@ -108,7 +108,7 @@ func serveFeeds(t *testing.T, p *process) feeds {
 	tokens, limits, text := auth.Default(secret), httpapi.DefaultLimits(), ids.Text{Users: true, Items: true}
 	tokens.TextUsers, limits.RequestTimeout = true, patience
 	authority, err3 := auth.New(tokens)
-	versions, err4 := version.New(secret)
+	versions, err4 := versiontoken.New(secret)
 	require.NoError(t, errors.Join(err1, err2, err3, err4))
 	p.opened.Push("text ids", names.Close)
 	api, err := httpapi.New(httpapi.Config{

@@ -18,13 +18,13 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/visibility"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/base/cache/journal"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/multidb"
-	"likectl/pkg/version"
 )
 
 // A product has text ids, an owner for every item, private items and blocks.
@@ -54,7 +54,7 @@ func (p *process) serve(t *testing.T) front {
 	tokens, limits := auth.Default(secret), httpapi.DefaultLimits()
 	tokens.TextUsers, limits.RequestTimeout = true, patience
 	authority, err3 := auth.New(tokens)
-	versions, err4 := version.New(secret)
+	versions, err4 := versiontoken.New(secret)
 	require.NoError(t, errors.Join(err1, err2, err3, err4))
 	p.opened.Push("text ids", names.Close)
 	api, err := httpapi.New(httpapi.Config{

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/config"
-	"likectl/pkg/fromlog"
+	"likectl/pkg/jobs/reconcile"
+	"likectl/pkg/jobs/reconcile/fromlog"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/testcontainers/support/longtest"

@@ -12,7 +12,7 @@ import (
 
 	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/config"
-	"likectl/pkg/doctor"
+	"likectl/pkg/config/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store"
 	"likectl/tiers"
 )

@@ -11,8 +11,8 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
 	"likectl/migrate/internal/backlogs"
-	"likectl/migrate/internal/copies"
 	"likectl/pkg/changes"
+	"likectl/pkg/jobs/derived"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -45,38 +45,38 @@ type Copies struct {
 
 	// feeds maps a region's name to its feed, which remembers the leases that it has seen.
 	feeds sync.Map
-	// prepared holds the users with unfinished erasures for whom [copies.Region.BeforeErase] has succeeded.
+	// prepared holds the users with unfinished erasures for whom [derived.Region.BeforeErase] has succeeded.
 	prepared sync.Map
 }
 
 // Erase implements [erase.Copies].
 func (d *Copies) Erase(ctx context.Context, user likes.UserID) error {
-	return d.inAllRegions(ctx, func(r *copies.Region) error { return r.Erase(ctx, user) })
+	return d.inAllRegions(ctx, func(r *derived.Region) error { return r.Erase(ctx, user) })
 }
 
 // Search implements [erase.Copies].
 func (d *Copies) Search(ctx context.Context, user likes.UserID) error {
-	return d.inAllRegions(ctx, func(r *copies.Region) error { return r.Search(ctx, user) })
+	return d.inAllRegions(ctx, func(r *derived.Region) error { return r.Search(ctx, user) })
 }
 
-// WalkItems implements [collect.Copies].
+// WalkItems implements [keycollect.Copies].
 func (d *Copies) WalkItems(ctx context.Context, visit func(likes.ItemID)) error {
 	var one sync.Mutex
-	return d.inAllRegions(ctx, func(r *copies.Region) error {
+	return d.inAllRegions(ctx, func(r *derived.Region) error {
 		one.Lock()
 		defer one.Unlock()
 		return r.WalkItems(ctx, visit)
 	})
 }
 
-// Collect implements [collect.Copies].
+// Collect implements [keycollect.Copies].
 func (d *Copies) Collect(ctx context.Context, counts []store.Key) error {
-	return d.inAllRegions(ctx, func(r *copies.Region) error { return r.Collect(ctx, counts) })
+	return d.inAllRegions(ctx, func(r *derived.Region) error { return r.Collect(ctx, counts) })
 }
 
 // inAllRegions calls f concurrently with the copies of each region.
-func (d *Copies) inAllRegions(ctx context.Context, f func(*copies.Region) error) error {
-	call := func(r *copies.Region, err error) error {
+func (d *Copies) inAllRegions(ctx context.Context, f func(*derived.Region) error) error {
+	call := func(r *derived.Region, err error) error {
 		if err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (d *Copies) inAllRegions(ctx context.Context, f func(*copies.Region) error)
 	return errors.Join(errors.Join(errs...), err)
 }
 
-// Preparing returns a store that calls [copies.Region.BeforeErase] before this process takes its first step in an erasure.
+// Preparing returns a store that calls [derived.Region.BeforeErase] before this process takes its first step in an erasure.
 func (d *Copies) Preparing(s store.Eraser) store.Eraser { return preparedErasures{s, d} }
 
 type preparedErasures struct {

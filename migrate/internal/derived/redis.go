@@ -30,7 +30,7 @@ func (r *Redis) open(ctx context.Context) (_ *redis.Store, err error) {
 	return r.cache, err
 }
 
-// Evict implements [copies.Cache].
+// Evict implements [derived.Cache].
 func (r *Redis) Evict(ctx context.Context, prefixes []string, keys []store.CellKey) error {
 	cache, err := r.open(ctx)
 	if err != nil {
@@ -39,7 +39,7 @@ func (r *Redis) Evict(ctx context.Context, prefixes []string, keys []store.CellK
 	return cache.Evict(ctx, prefixes, keys)
 }
 
-// SweepUser implements [copies.Cache].
+// SweepUser implements [derived.Cache].
 func (r *Redis) SweepUser(ctx context.Context, prefixes []string, user likes.UserID) error {
 	cache, err := r.open(ctx)
 	if err != nil {

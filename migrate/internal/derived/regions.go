@@ -8,9 +8,9 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/internal/backends"
-	"likectl/migrate/internal/copies"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
+	"likectl/pkg/jobs/derived"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlstore"
@@ -19,11 +19,11 @@ import (
 )
 
 // InDatabases returns the copies in a region's databases.
-func (d *Copies) InDatabases(s *tier5.Stores) *copies.Region {
-	r := new(copies.Region)
+func (d *Copies) InDatabases(s *tier5.Stores) *derived.Region {
+	r := new(derived.Region)
 	feed := d.NewFeed()
-	r.Databases = tables.Map(s.Databases, func(db sqlstore.Database) copies.Database { return db })
-	feed.Databases = tables.Map(r.Databases, func(db copies.Database) changes.Database { return db })
+	r.Databases = tables.Map(s.Databases, func(db sqlstore.Database) derived.Database { return db })
+	feed.Databases = tables.Map(r.Databases, func(db derived.Database) changes.Database { return db })
 	stored, _ := d.feeds.LoadOrStore(s.Region, feed)
 	r.Feed, _ = stored.(*changes.Feed)
 	if d.Side.Needs().Registers {
@@ -41,7 +41,7 @@ func (d *Copies) InDatabases(s *tier5.Stores) *copies.Region {
 }
 
 // inOwnRegion returns the copies in the tier's own region.
-func (d *Copies) inOwnRegion(ctx context.Context) (*copies.Region, error) {
+func (d *Copies) inOwnRegion(ctx context.Context) (*derived.Region, error) {
 	needs := d.Config.Needs()
 	r := d.InDatabases(d.Region())
 	r.Registers = d.Stores.Registers
@@ -54,7 +54,7 @@ func (d *Copies) inOwnRegion(ctx context.Context) (*copies.Region, error) {
 		r.Flush = standby.Backlogs.Flush
 	}
 	if m := d.Migration(); m.BothOpen() && m.Exclusive() {
-		r.Followers = append(r.Followers, copies.MigrationFollower)
+		r.Followers = append(r.Followers, derived.MigrationFollower)
 	}
 	served, err := d.servedNeeds(ctx)
 	if err != nil {
@@ -68,7 +68,7 @@ func (d *Copies) inOwnRegion(ctx context.Context) (*copies.Region, error) {
 }
 
 // addCache gives r the Redis that may have the service's keys, if there is one.
-func (d *Copies) addCache(r *copies.Region, served config.Needs) {
+func (d *Copies) addCache(r *derived.Region, served config.Needs) {
 	prefixes := d.cachePrefixes()
 	mayHaveKeys := d.Config.Needs().Cache || len(prefixes) > 1
 	switch {
@@ -79,7 +79,7 @@ func (d *Copies) addCache(r *copies.Region, served config.Needs) {
 		r.Cache = d.Redis
 		r.Prefixes = prefixes
 	case !d.Side.Embedded && !d.Serve && served.Cache:
-		r.Cache = copies.OutOfReach{}
+		r.Cache = derived.OutOfReach{}
 		r.SweepRemote = func(context.Context, likes.UserID) error {
 			d.Log.Warn("Redis was not searched, because this configuration does not name it; give the service's configuration with -c")
 			return nil
@@ -111,7 +111,7 @@ func (d *Copies) servedNeeds(ctx context.Context) (config.Needs, error) {
 }
 
 // InPeer returns the copies in another region.
-func (d *Copies) InPeer(ctx context.Context, p *tier5.Peer) (*copies.Region, error) {
+func (d *Copies) InPeer(ctx context.Context, p *tier5.Peer) (*derived.Region, error) {
 	there, err := p.Open(ctx)
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (d *Copies) InPeer(ctx context.Context, p *tier5.Peer) (*copies.Region, err
 		return embedded.inOwnRegion(ctx)
 	}
 	r := d.InDatabases(there)
-	r.Cache = copies.OutOfReach{}
+	r.Cache = derived.OutOfReach{}
 	r.SweepRemote = func(ctx context.Context, user likes.UserID) error { return d.sweepPeer(ctx, there, user) }
 	return r, nil
 }
@@ -140,7 +140,7 @@ func (d *Copies) sweepPeer(ctx context.Context, there *tier5.Stores, user likes.
 	c := cfg.Redis.Store()
 	c.Logger = d.Log
 	prefixes := addCachePrefixes([]string{c.Prefix}, c.Prefix, &record)
-	err = backends.WithRedis(ctx, c, func(cache *redis.Store) error { return copies.Sweep(ctx, cache, prefixes, user) })
+	err = backends.WithRedis(ctx, c, func(cache *redis.Store) error { return derived.Sweep(ctx, cache, prefixes, user) })
 	if err != nil {
 		return fmt.Errorf("its Redis was not searched; verify from a machine that reaches the Redis of every region: %w", err)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/store/kafka"
 )
 

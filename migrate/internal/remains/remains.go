@@ -9,7 +9,7 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/internal/peers"
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
+	"likectl/pkg/jobs/erase"
 )
 
 // Remains is the service that signs the receipts. It is safe for concurrent use.

@@ -13,8 +13,8 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/erase"
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/erase"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlite"
 )

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"likectl/pkg/api/httpapi"
 	"likectl/pkg/base/lifecycle"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/likectl"
 	"likectl/pkg/likectl/internal/backend"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"likectl/pkg/internal/defaults"
+	"likectl/pkg/config/defaults"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore/profile"
 	"likectl/pkg/store/sqlstore/tables"

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"math"
 
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/config/defaults"
 	"likectl/pkg/ids"
-	"likectl/pkg/internal/defaults"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore/profile"
 	"likectl/pkg/store/sqlstore/tables"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore/tables"
 )

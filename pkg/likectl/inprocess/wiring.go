@@ -9,26 +9,26 @@ import (
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/access/visibility"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/changes"
-	"likectl/pkg/erase"
-	"likectl/pkg/followed"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/changes/top"
+	"likectl/pkg/config/defaults"
 	"likectl/pkg/ids"
-	"likectl/pkg/internal/defaults"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/erase"
+	"likectl/pkg/jobs/itemmerge"
 	"likectl/pkg/likectl/internal/backend"
 	"likectl/pkg/likes"
-	"likectl/pkg/rules"
+	"likectl/pkg/serving/followed"
+	"likectl/pkg/serving/writepath"
+	"likectl/pkg/serving/writerules"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore/outbox"
 	"likectl/pkg/store/sqlstore/profile"
 	"likectl/pkg/store/sqlstore/tables"
-	"likectl/pkg/top"
-	"likectl/pkg/version"
-	"likectl/pkg/writepath"
 	"likectl/tiers/tier1"
 )
 
@@ -68,11 +68,11 @@ func (w *wiring) startTier(ctx context.Context) error {
 		return err
 	}
 	w.opened.Push("write path", tier.Close)
-	shares := rules.Shares{Next: tier.Apply, Erased: func(ctx context.Context, user likes.UserID) (bool, error) {
+	shares := writerules.Shares{Next: tier.Apply, Erased: func(ctx context.Context, user likes.UserID) (bool, error) {
 		_, erased, err := w.Store.Erasure(ctx, user)
 		return erased, err
 	}}
-	w.http.Service, w.http.Writer = tier, &rules.Writer{Next: shares.Apply, Groups: rules.NewGroups(w.profile.Counters.Groups()), Edges: w.Store}
+	w.http.Service, w.http.Writer = tier, &writerules.Writer{Next: shares.Apply, Groups: writerules.NewGroups(w.profile.Counters.Groups()), Edges: w.Store}
 	return nil
 }
 
@@ -164,7 +164,7 @@ func (w *wiring) startAPI(context.Context) (err error) {
 	if c.Auth, err = auth.New(tokens); err != nil {
 		return err
 	}
-	if c.Versions, err = version.New(w.Secret); err != nil {
+	if c.Versions, err = versiontoken.New(w.Secret); err != nil {
 		return err
 	}
 	limiters := map[string]*ratelimit.Limiter{}

@@ -10,7 +10,7 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/base/lifecycle"
-	"likectl/pkg/internal/defaults"
+	"likectl/pkg/config/defaults"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/internal/backend"
 	"likectl/pkg/likes"

@@ -19,7 +19,7 @@ const (
 
 	renewInstanceSQL = "update likectl_instances set until = clock_timestamp() + $2::interval where holder = $1 returning id"
 
-	// Id 0 is taken last, because pkg/rules recognizes imported rows by it.
+	// Id 0 is taken last, because pkg/serving/writerules recognizes imported rows by it.
 	takeInstanceSQL = `
 insert into likectl_instances as t (id, holder, until)
 select n, $1, clock_timestamp() + $2::interval

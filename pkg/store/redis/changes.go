@@ -108,7 +108,7 @@ func (r *byteRate) add(now time.Time, n int) int {
 
 func isValue(k store.Key) bool { return k.Counter == 0 }
 
-// Announce implements near.ChangeLog.
+// Announce implements localcache.ChangeLog.
 func (s *Store) Announce(ctx context.Context, keys []store.Key) (err error) {
 	if len(keys) == 0 {
 		return nil
@@ -161,7 +161,7 @@ func encodeChanges(keys []store.Key) []byte {
 	return b
 }
 
-// Changes implements near.ChangeLog.
+// Changes implements localcache.ChangeLog.
 //
 //nolint:gosec // the conversions preserve all bits
 func (s *Store) Changes(ctx context.Context, cursor string) (keys []store.Key, next string, complete bool, err error) {

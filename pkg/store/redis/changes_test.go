@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis/standin"
 	containers "likectl/testcontainers"
@@ -94,11 +94,11 @@ func TestChanges_AreCompleteOrSaySo(t *testing.T) {
 func TestChanges_CarryValuesUntilTheLogFills(t *testing.T) {
 	r := follow(open(t, config(containers.SharedRedis(t).Addr())))
 	announce := func(n int) (sent, got []store.Key) {
-		changes := make([]near.Change, n)
+		changes := make([]localcache.Change, n)
 		for i, k := range counters(n) {
-			changes[i] = near.Change{Key: store.KeyOf(k), Value: store.CellValue{Epoch: 1 << 32, Version: int64(n - i), N: 7}, Read: time.Now()}
+			changes[i] = localcache.Change{Key: store.KeyOf(k), Value: store.CellValue{Epoch: 1 << 32, Version: int64(n - i), N: 7}, Read: time.Now()}
 		}
-		sent = near.Announcement(changes)
+		sent = localcache.Announcement(changes)
 		require.NoError(t, r.Announce(t.Context(), sent))
 		got, complete := r.poll()
 		require.True(t, complete)

@@ -45,7 +45,7 @@ func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id ui
 		if mine < 0 {
 			free := now.Add(-ask.Rest).UnixMicro()
 			for n, u := range until {
-				if u < free && (mine <= 0 || u < until[mine]) { // id 0 is taken last, because pkg/rules recognizes imported rows by it
+				if u < free && (mine <= 0 || u < until[mine]) { // id 0 is taken last, because pkg/serving/writerules recognizes imported rows by it
 					mine = int64(n)
 				}
 			}

@@ -22,7 +22,7 @@ test("the last release's script and npm package work with this server", async ({
   const tarball = project.run("npm", "pack", "--silent", "./released");
   project.run("npm", "install", "--offline", "--no-audit", project.path(tarball));
   const scripts = [
-    execFileSync("git", ["show", `${lastRelease}:pkg/internal/widget/web/main.js`], { cwd: root, encoding: "utf8" }),
+    execFileSync("git", ["show", `${lastRelease}:pkg/api/widget/web/main.js`], { cwd: root, encoding: "utf8" }),
     project.bundle(`import { configure } from "likectl"; configure(${JSON.stringify({ url, token })})`),
   ];
 

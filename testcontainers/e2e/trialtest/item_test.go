@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/migrate/backup"
 	"likectl/pkg/access/visibility"
-	"likectl/pkg/export"
 	"likectl/pkg/ids"
-	"likectl/pkg/ingest"
+	"likectl/pkg/jobs/backup"
+	"likectl/pkg/jobs/export"
+	"likectl/pkg/jobs/importer"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
@@ -41,8 +41,8 @@ func TestEveryFieldOfAnItem(t *testing.T) {
 		item := with(t, plainItem(1), field)
 		from := sqliteStore(t)
 		put(t, from, changeOf(t, item))
-		t.Run("export and import as CSV/"+field, func(t *testing.T) { requireFacts(t, reimported(t, from, export.CSV, ingest.CSV), item) })
-		t.Run("export and import as JSON/"+field, func(t *testing.T) { requireFacts(t, reimported(t, from, export.JSONL, ingest.JSONL), item) })
+		t.Run("export and import as CSV/"+field, func(t *testing.T) { requireFacts(t, reimported(t, from, export.CSV, importer.CSV), item) })
+		t.Run("export and import as JSON/"+field, func(t *testing.T) { requireFacts(t, reimported(t, from, export.JSONL, importer.JSONL), item) })
 		t.Run("backup/"+field, func(t *testing.T) { requireFacts(t, restored(t, from), item) })
 	}
 }
@@ -157,7 +157,7 @@ func testCache(t *testing.T) {
 	}
 }
 
-func reimported(t *testing.T, from *sqlite.Store, written export.Format, read ingest.Format) store.Catalog {
+func reimported(t *testing.T, from *sqlite.Store, written export.Format, read importer.Format) store.Catalog {
 	pages := func(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error) {
 		return from.Tables().Scan(ctx, tables.Named(table), after, tables.Page)
 	}
@@ -166,10 +166,10 @@ func reimported(t *testing.T, from *sqlite.Store, written export.Format, read in
 	require.NoError(t, err)
 	t.Logf("exported:\n%s", &file)
 
-	reader, err := ingest.OpenReader(&file, ingest.ReaderConfig{Format: read, Types: likes.DefaultItemTypes(), Table: store.ItemsTable})
+	reader, err := importer.OpenReader(&file, importer.ReaderConfig{Format: read, Types: likes.DefaultItemTypes(), Table: store.ItemsTable})
 	require.NoError(t, err)
 	to := memory.New()
-	work, err := ingest.NewImport(reader, to.Apply, ingest.DefaultConfig())
+	work, err := importer.NewImport(reader, to.Apply, importer.DefaultConfig())
 	require.NoError(t, err)
 	work.SetCatalogWith(to)
 	_, err = work.Run(t.Context())

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/migrate/backup"
 	"likectl/migrate/copier"
 	"likectl/migrate/regionsync"
+	"likectl/pkg/jobs/backup"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"

@@ -10,9 +10,9 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/visibility"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/likes"
-	"likectl/pkg/version"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/memory"
 )
@@ -27,7 +27,7 @@ func oracleOverHTTP(t *testing.T, registered bool) tiertest.HTTPTarget {
 	secret := make([]byte, auth.SecretSize)
 	authority, err := auth.New(auth.Default(secret))
 	require.NoError(t, err)
-	versions, err := version.New(secret)
+	versions, err := versiontoken.New(secret)
 	require.NoError(t, err)
 	log := slog.New(slog.DiscardHandler)
 	service := memory.New()

@@ -18,10 +18,10 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/ratelimit"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/datadir"
-	"likectl/pkg/version"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/memory"
 )
@@ -117,7 +117,7 @@ func TestALoweredLimit(t *testing.T) {
 	secret := make([]byte, auth.SecretSize)
 	authority, err := auth.New(auth.Default(secret))
 	require.NoError(t, err)
-	versions, err := version.New(secret)
+	versions, err := versiontoken.New(secret)
 	require.NoError(t, err)
 	like, err := ratelimit.New("like", 100, ratelimit.Limit{Max: 10, Window: time.Hour})
 	require.NoError(t, err)

@@ -18,9 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/likes"
-	"likectl/pkg/version"
 	"likectl/testcontainers/support/memory"
 )
 
@@ -30,7 +30,7 @@ func apiOver(t *testing.T, s likes.Service) (http.Handler, *auth.Authority) {
 	secret := make([]byte, auth.SecretSize)
 	authority, err := auth.New(auth.Default(secret))
 	require.NoError(t, err)
-	versions, err := version.New(secret)
+	versions, err := versiontoken.New(secret)
 	require.NoError(t, err)
 	log := slog.New(slog.DiscardHandler)
 	api, err := httpapi.New(httpapi.Config{

@@ -14,10 +14,10 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/visibility"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/version"
 	"likectl/testcontainers/support/longtest"
 	"likectl/testcontainers/support/memory"
 )
@@ -28,7 +28,7 @@ func sightAPI(t *testing.T, m *memory.Service, catalog store.Catalog, registered
 	secret := make([]byte, auth.SecretSize)
 	authority, err := auth.New(auth.Default(secret))
 	require.NoError(t, err)
-	versions, err := version.New(secret)
+	versions, err := versiontoken.New(secret)
 	require.NoError(t, err)
 	guard, err := visibility.New(visibility.Config{Source: catalog, Registered: registered, Cache: time.Second, MaxEntries: 1 << 16, Stale: time.Minute})
 	require.NoError(t, err)

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	apiclient "likectl/pkg/client"
-	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
-	"likectl/pkg/version"
 )
 
 // Remote returns the harness with the API between the suites and the instances:
@@ -30,7 +30,7 @@ func Remote(h Harness, scope auth.Scope) Harness {
 		var err error
 		r.auth, err = auth.New(auth.Default(secret))
 		require.NoError(tb, err)
-		r.versions, err = version.New(secret)
+		r.versions, err = versiontoken.New(secret)
 		require.NoError(tb, err)
 		far := &Cluster{
 			Settle: near.Settle, Auditor: near.Auditor, Drift: near.Drift, Remote: true,
@@ -64,7 +64,7 @@ type remote struct {
 	tb       testing.TB
 	scope    auth.Scope
 	auth     *auth.Authority
-	versions *version.Codec
+	versions *versiontoken.Codec
 
 	servers  []*httptest.Server
 	cutting  atomic.Bool

@@ -15,10 +15,10 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/ratelimit"
-	"likectl/pkg/httpapi"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/redis/limits"
-	"likectl/pkg/version"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/memory"
@@ -42,7 +42,7 @@ func fleet(t *testing.T, most ratelimit.Limit) (nodes [3]node, user func(likes.U
 	copy(secret, t.Name())
 	authority, err := auth.New(auth.Default(secret))
 	require.NoError(t, err)
-	versions, err := version.New(secret)
+	versions, err := versiontoken.New(secret)
 	require.NoError(t, err)
 	service, log := memory.New(), slog.New(slog.DiscardHandler)
 	for i := range nodes {

@@ -36,7 +36,7 @@ func withoutValues(all []store.Key, andTheirKeys bool) (keys []store.Key) {
 
 const unsettled = young + short + time.Second
 
-// Announce implements near.ChangeLog.
+// Announce implements localcache.ChangeLog.
 func (c Watched) Announce(_ context.Context, keys []store.Key) error {
 	keys = slices.Clone(keys) // it may be performed later
 	if c.world.On("full") && c.Chance("announce", .3) {
@@ -53,7 +53,7 @@ func (c Watched) Announce(_ context.Context, keys []store.Key) error {
 	return err
 }
 
-// Changes implements near.ChangeLog.
+// Changes implements localcache.ChangeLog.
 func (c Watched) Changes(_ context.Context, cursor string) (keys []store.Key, next string, complete bool, err error) {
 	var log ChangeLog
 	var promoted time.Time

@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 )
 
 var (

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"likectl/pkg/base/batch/coalesce"
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
 )
 
@@ -17,11 +17,11 @@ import (
 const maxDegradedAge = time.Minute
 
 // Answer is a count, or the reason why there is none.
-type Answer = near.Answer[near.Count]
+type Answer = localcache.Answer[localcache.Count]
 
 // CountSources holds a tier's sources of counts, with its rules for trust and age.
 type CountSources struct {
-	Memory *near.Counts
+	Memory *localcache.Counts
 	// Databases is their number, and Home returns the one that has an item.
 	Databases int
 	Home      func(likes.Item) int
@@ -29,10 +29,10 @@ type CountSources struct {
 	// Cached reads the entries of the shared cache that can be trusted, and returns the indexes of the other keys.
 	Cached func(ctx context.Context, keys []store.Key, out []Answer) (missing []int)
 	// Stored reads a database, and fills both caches.
-	Stored func(ctx context.Context, database int, keys []store.Key, out []near.Count) error
+	Stored func(ctx context.Context, database int, keys []store.Key, out []localcache.Count) error
 	// LastCached reads the shared cache whether it is trusted or not, and Replicated a database's replica.
-	LastCached func(ctx context.Context, keys []store.Key) map[store.Key]near.Count
-	Replicated func(ctx context.Context, database int, keys []store.Key) map[store.Key]near.Count
+	LastCached func(ctx context.Context, keys []store.Key) map[store.Key]localcache.Count
+	Replicated func(ctx context.Context, database int, keys []store.Key) map[store.Key]localcache.Count
 
 	// Strained reports whether the caches are distrusted or refilling.
 	Strained func() bool
@@ -57,18 +57,18 @@ type CountSources struct {
 // A count that no source knows is an error, never 0.
 type Counts struct {
 	sources CountSources
-	direct  []*coalesce.Reader[store.Key, near.Count]
-	queues  []*Queue[store.Key, near.Count]
+	direct  []*coalesce.Reader[store.Key, localcache.Count]
+	queues  []*Queue[store.Key, localcache.Count]
 }
 
 // NewCounts returns a reader, which needs a goroutine for [Counts.Run].
 func NewCounts(sources CountSources) *Counts {
 	c := &Counts{sources: sources}
 	for database := range sources.Databases {
-		read := func(ctx context.Context, keys []store.Key, out []near.Count) error {
+		read := func(ctx context.Context, keys []store.Key, out []localcache.Count) error {
 			return sources.Stored(ctx, database, keys, out)
 		}
-		c.direct = append(c.direct, cells.SharedReader(read))
+		c.direct = append(c.direct, sharedcache.SharedReader(read))
 		c.queues = append(c.queues, NewQueue(Lookups(sources.Timeout), read))
 	}
 	return c
@@ -98,7 +98,7 @@ func (c *Counts) Fetch(ctx context.Context, keys []store.Key, out []Answer) {
 		byDatabase[database] = append(byDatabase[database], i)
 	}
 	ForEach(byDatabase, func(database int, at []int) {
-		for n, a := range c.fromDatabase(ctx, database, near.Pick(keys, at)) {
+		for n, a := range c.fromDatabase(ctx, database, localcache.Pick(keys, at)) {
 			out[at[n]] = a
 		}
 	})
@@ -124,7 +124,7 @@ func ForEach(byDatabase [][]int, f func(database int, at []int)) {
 }
 
 func (c *Counts) fromDatabase(ctx context.Context, database int, keys []store.Key) []Answer {
-	values := make([]near.Count, len(keys))
+	values := make([]localcache.Count, len(keys))
 	var err error
 	if c.sources.Strained() {
 		err = c.takeTurn(ctx, database, keys, values)
@@ -141,7 +141,7 @@ func (c *Counts) fromDatabase(ctx context.Context, database int, keys []store.Ke
 	return answers
 }
 
-func (c *Counts) takeTurn(ctx context.Context, database int, keys []store.Key, out []near.Count) error {
+func (c *Counts) takeTurn(ctx context.Context, database int, keys []store.Key, out []localcache.Count) error {
 	queue := c.queues[database]
 	if !c.recall(database, keys, out) {
 		return queue.Read(ctx, Wait, keys, out)
@@ -159,14 +159,14 @@ func (c *Counts) takeTurn(ctx context.Context, database int, keys []store.Key, o
 }
 
 // recall copies the last known counts, and reports whether all of them may stand in for a read.
-func (c *Counts) recall(database int, keys []store.Key, out []near.Count) bool {
+func (c *Counts) recall(database int, keys []store.Key, out []localcache.Count) bool {
 	oldest := c.sources.Now().Add(-maxDegradedAge).UnixMicro()
 	for i, k := range keys {
 		v, known := c.sources.Memory.Last(k)
 		if !known || v.AsOf < oldest || !c.sources.Current(database, v.CellValue) {
 			return false
 		}
-		out[i] = near.Count{CellValue: v.CellValue, AsOf: v.AsOf}
+		out[i] = localcache.Count{CellValue: v.CellValue, AsOf: v.AsOf}
 	}
 	return true
 }
@@ -191,19 +191,19 @@ func (c *Counts) withoutDatabase(ctx context.Context, database int, keys []store
 			answers[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is down: %w", k.Item, cause)
 			continue
 		}
-		answers[i].Value = near.Count{CellValue: best.count.CellValue, AsOf: best.count.AsOf, Stale: true}
+		answers[i].Value = localcache.Count{CellValue: best.count.CellValue, AsOf: best.count.AsOf, Stale: true}
 	}
 	return answers
 }
 
 // newest is the best value of a count so far.
 type newest struct {
-	count near.Count
+	count localcache.Count
 	known bool
 }
 
 // offer takes a value if it is newer, and reports whether it was.
-func (n *newest) offer(v near.Count) bool {
+func (n *newest) offer(v localcache.Count) bool {
 	if n.known && !n.count.Before(v.CellValue) {
 		return false
 	}
@@ -212,7 +212,7 @@ func (n *newest) offer(v near.Count) bool {
 }
 
 // vouch gives the count the age of an offered value, since it is at least as new.
-func (n *newest) vouch(v near.Count) {
+func (n *newest) vouch(v localcache.Count) {
 	if n.count.Epoch == v.Epoch || v.Version == 0 {
 		n.count.AsOf = max(n.count.AsOf, v.AsOf)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/bubbletest"
 	"likectl/tiers/internal/fallback"
@@ -26,22 +26,22 @@ const stored = 9
 
 var post = store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}
 
-func value(n int64) near.Count {
-	return near.Count{CellValue: store.CellValue{Epoch: 1, Version: n, N: n}}
+func value(n int64) localcache.Count {
+	return localcache.Count{CellValue: store.CellValue{Epoch: 1, Version: n, N: n}}
 }
 
-func holding(n int64) map[store.Key]near.Count {
+func holding(n int64) map[store.Key]localcache.Count {
 	if n == 0 {
 		return nil
 	}
-	return map[store.Key]near.Count{post: value(n)}
+	return map[store.Key]localcache.Count{post: value(n)}
 }
 
 func (o outage) fetch(t *testing.T) (_ fallback.Answer, degraded int) {
 	t.Helper()
-	recent, err := near.New[store.Key](near.Config{Entries: 100, Fresh: time.Second}, near.OlderCount)
+	recent, err := localcache.New[store.Key](localcache.Config{Entries: 100, Fresh: time.Second}, localcache.OlderCount)
 	require.NoError(t, err)
-	memory := near.NewCounts(recent, 100)
+	memory := localcache.NewCounts(recent, 100)
 	for k, v := range holding(o.memory) {
 		v.AsOf = time.Now().Add(-o.age).UnixMicro()
 		memory.Offer(k, v, time.Time{})
@@ -55,7 +55,7 @@ func (o outage) fetch(t *testing.T) (_ fallback.Answer, degraded int) {
 			out[0].Value = value(o.cache)
 			return nil
 		},
-		Stored: func(_ context.Context, _ int, keys []store.Key, out []near.Count) error {
+		Stored: func(_ context.Context, _ int, keys []store.Key, out []localcache.Count) error {
 			if o.down {
 				return likes.ErrUnavailable
 			}
@@ -65,8 +65,8 @@ func (o outage) fetch(t *testing.T) (_ fallback.Answer, degraded int) {
 			out[0] = value(stored)
 			return nil
 		},
-		LastCached: func(context.Context, []store.Key) map[store.Key]near.Count { return holding(o.cache) },
-		Replicated: func(context.Context, int, []store.Key) map[store.Key]near.Count { return holding(o.replica) },
+		LastCached: func(context.Context, []store.Key) map[store.Key]localcache.Count { return holding(o.cache) },
+		Replicated: func(context.Context, int, []store.Key) map[store.Key]localcache.Count { return holding(o.replica) },
 		Strained:   func() bool { return true },
 		Current:    func(int, store.CellValue) bool { return !o.oldEpoch },
 		Degraded:   func(n int) { degraded += n },

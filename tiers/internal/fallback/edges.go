@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 )
 
@@ -39,7 +39,7 @@ func ReadEdges(ctx context.Context, db store.RegisterReader, edges []likes.Edge,
 }
 
 // CountBusy returns the number of answers that got no turn.
-func CountBusy[V any](answers []near.Answer[V]) (n int) {
+func CountBusy[V any](answers []localcache.Answer[V]) (n int) {
 	for i := range answers {
 		if errors.Is(answers[i].Err, ErrBusy) {
 			n++

@@ -12,9 +12,9 @@ import (
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
-	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -230,7 +230,7 @@ type applier struct {
 	layout     shard.Layout
 
 	sets      *usersets.Cache
-	changes   *changelog.ChangeLog
+	changes   *sharedcache.ChangeLog
 	setSource store.SetSource
 
 	lanes   []*lane
@@ -281,7 +281,7 @@ func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConf
 		n: n, db: c.Database, guard: breaker.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
 		cacheGuard: breaker.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, usersets.Source{}), setSource: c.Sets,
 		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
-		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: changelog.ChangeLogOf(b.Cells, b.CacheGuard),
+		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: sharedcache.ChangeLogOf(b.Cells, b.CacheGuard),
 	}
 	p.lookupSize.Store(lookBack)
 	for range cfg.Lanes {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/near"
-	"likectl/pkg/preload"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/preload"
 	"likectl/pkg/store"
 )
 
@@ -13,7 +13,7 @@ var _ preload.Counts = (*Service)(nil)
 
 // Near implements [preload.Counts]. While the caches are strained it names no generation, so that outdated counts take
 // their turns instead of being preloaded.
-func (s *Service) Near() (*near.Counts, int64) {
+func (s *Service) Near() (*localcache.Counts, int64) {
 	if s.strained() {
 		return s.counts, 0
 	}

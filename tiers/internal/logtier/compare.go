@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"likectl/pkg/reconcile"
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/store"
 )
 

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/cells"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -102,7 +101,7 @@ func (s *sweeper) pass(ctx context.Context) (total int, err error) {
 // empty evicts the cache entries that the dirty rows list. It returns the ids of the rows whose entries were all evicted,
 // and an error if any eviction failed.
 func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
-	counters, edges := cells.DirtyKeys(rows)
+	counters, edges := sharedcache.DirtyKeys(rows)
 	failed := map[store.CellKey]bool{}
 	for _, of := range []struct {
 		keys []store.CellKey
@@ -110,7 +109,7 @@ func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64,
 	}{{counters, s.backs.Cells.Drop}, {edges, s.backs.Recents.Drop}} {
 		for keys := range slices.Chunk(of.keys, putKeys) {
 			errs := make([]error, len(keys))
-			cells.Ask(ctx, s.cacheGuard, errs, func(ctx context.Context) { of.drop(ctx, keys, errs) })
+			sharedcache.Ask(ctx, s.cacheGuard, errs, func(ctx context.Context) { of.drop(ctx, keys, errs) })
 			for i, e := range errs {
 				if e != nil {
 					failed[keys[i]], err = true, e
@@ -121,8 +120,8 @@ func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64,
 	if _, err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
 		return nil, err
 	}
-	if err := s.changes.Announce(ctx, changelog.AppendCounts(nil, counters)); err != nil {
+	if err := s.changes.Announce(ctx, sharedcache.AppendCounts(nil, counters)); err != nil {
 		return nil, err
 	}
-	return cells.Cleaned(rows, failed), err
+	return sharedcache.Cleaned(rows, failed), err
 }

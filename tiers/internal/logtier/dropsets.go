@@ -4,7 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 )
 
@@ -36,7 +36,7 @@ func (l *lane) pendingSets() (slots store.SetSlots) {
 
 // announce adds the published counts to the log of changed counts.
 func (l *lane) announce(ctx context.Context) {
-	if l.changes.Announce(ctx, near.Announcement(l.unannounced)) == nil {
+	if l.changes.Announce(ctx, localcache.Announcement(l.unannounced)) == nil {
 		l.unannounced = l.unannounced[:0]
 	} else if len(l.unannounced) > maxPending {
 		l.endRun()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/usersets"
@@ -76,14 +76,14 @@ type edgeFetch struct {
 	sparse bool
 
 	keys    []likes.Edge
-	out     []near.Answer[edge]
+	out     []localcache.Answer[edge]
 	recents []store.Cell
 	// lags says how far each stored edge may be behind the log.
 	lags []time.Duration
 }
 
 // fetchEdges combines the stored edges with recents. It has its own timeout, because other callers may share the fetch.
-func (s *Service) fetchEdges(ctx context.Context, terms edgeTerms, set *trustedSet, keys []likes.Edge, out []near.Answer[edge]) {
+func (s *Service) fetchEdges(ctx context.Context, terms edgeTerms, set *trustedSet, keys []likes.Edge, out []localcache.Answer[edge]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
 	f := &edgeFetch{
@@ -115,7 +115,7 @@ func (f *edgeFetch) readBesideRecents(ctx context.Context, set *trustedSet) {
 // readWithoutRecents uses recents only in place of a database that fails.
 func (f *edgeFetch) readWithoutRecents(ctx context.Context, set *trustedSet) {
 	f.readStored(ctx, f.readSet(set))
-	failed := slices.ContainsFunc(f.out, func(a near.Answer[edge]) bool { return a.Err != nil })
+	failed := slices.ContainsFunc(f.out, func(a localcache.Answer[edge]) bool { return a.Err != nil })
 	if failed && f.CacheGuard.Up() {
 		f.readRecents(context.WithoutCancel(ctx)) // the database may have used up the time
 	}
@@ -200,9 +200,9 @@ func (f *edgeFetch) readFiltered(ctx context.Context, cluster int, at []int) {
 
 func (f *edgeFetch) readRegisters(ctx context.Context, cluster int, at []int) {
 	rows := make([]likes.Register, len(at))
-	err := f.edgeQueues[cluster].registers.Read(ctx, f.turn, near.Pick(f.keys, at), rows)
+	err := f.edgeQueues[cluster].registers.Read(ctx, f.turn, localcache.Pick(f.keys, at), rows)
 	for n, i := range at {
-		f.out[i] = near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}
+		f.out[i] = localcache.Answer[edge]{Value: edgeOf(rows[n]), Err: err}
 	}
 }
 
@@ -212,7 +212,7 @@ func (f *edgeFetch) mayExist(ctx context.Context, filter *fallback.Queue[likes.E
 		return at, nil
 	}
 	absent := make([]bool, len(at))
-	err := filter.Read(ctx, f.turn, near.Pick(f.keys, at), absent)
+	err := filter.Read(ctx, f.turn, localcache.Pick(f.keys, at), absent)
 	var rest []int
 	for n, i := range at {
 		if !absent[n] {
@@ -275,7 +275,7 @@ func (f *edgeFetch) accept(i int) {
 		return
 	}
 	if err := f.recentsError(i); err != nil {
-		f.out[i] = near.Answer[edge]{Err: errRecentsUnread(f.keys[i], err)}
+		f.out[i] = localcache.Answer[edge]{Err: errRecentsUnread(f.keys[i], err)}
 	}
 }
 
@@ -297,7 +297,7 @@ func errRecentsUnread(e likes.Edge, cause error) error {
 // The aggregator may just be lagging, and the cached state is then kept. The cached state is discarded if the user is
 // erased or the log has lost the record.
 func (f *edgeFetch) doubt(ctx context.Context, cluster int, at []int) {
-	edges := near.Pick(f.keys, at)
+	edges := localcache.Pick(f.keys, at)
 	before := make([]freshness, len(at))
 	for n, e := range edges {
 		before[n] = f.databaseFreshness(cluster, f.group(e.Item))
@@ -309,7 +309,7 @@ func (f *edgeFetch) doubt(ctx context.Context, cluster int, at []int) {
 		asOf := f.asOf(before[n], f.group(edges[n].Item), valueOf(row.Count))
 		switch {
 		case errors.Is(err, fallback.ErrBusy):
-			f.out[i] = near.Answer[edge]{Err: err}
+			f.out[i] = localcache.Answer[edge]{Err: err}
 		case err == nil && row.Erased:
 			f.out[i].Value = f.edges.Truth(edges[n], edge{erased: true}, f.began)
 		case err == nil && lost(f.out[i].Value, row, f.beats[cluster].edited.Load(), asOf):

@@ -7,7 +7,7 @@ import (
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
 )
@@ -160,7 +160,7 @@ func (l *lane) endHandover(ctx context.Context, s *partitionState) {
 func (l *lane) repeat(ctx context.Context, ms []likes.Mutation) {
 	var writes []store.Write
 	for _, m := range ms {
-		l.unannounced = append(l.unannounced, near.Change{Key: store.KeyOf(m.Edge)})
+		l.unannounced = append(l.unannounced, localcache.Change{Key: store.KeyOf(m.Edge)})
 		if m.Op != likes.Add {
 			writes = append(writes, store.Write{Edge: m.Edge})
 		}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/ownedges"
 )
@@ -63,7 +63,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 
 // answerMissing fetches the edges that memory could not answer. An edge that is proven absent keeps the set's answer.
 func (s *Service) answerMissing(ctx context.Context, page *ownedges.OwnPage, state cacheState, set *trustedSet, seen []likes.Version, from *Reads) {
-	fetched := make([]near.Answer[edge], len(page.Missing))
+	fetched := make([]localcache.Answer[edge], len(page.Missing))
 	s.fetchMissing(ctx, state, set, seen, page.Missing, fetched)
 
 	for n, e := range page.Missing {
@@ -81,7 +81,7 @@ const maxFetchesInLag = 8
 
 // fetchMissing fetches edges in the way that suits the state of the caches. The worse that state is, the more of the reads
 // wait in a queue; see [fallback.Turn].
-func (s *Service) fetchMissing(ctx context.Context, state cacheState, set *trustedSet, seen []likes.Version, keys []likes.Edge, out []near.Answer[edge]) {
+func (s *Service) fetchMissing(ctx context.Context, state cacheState, set *trustedSet, seen []likes.Version, keys []likes.Edge, out []localcache.Answer[edge]) {
 	if state == cachesLagging {
 		if s.fetchesInLag.TryAcquire(1) {
 			defer s.fetchesInLag.Release(1)
@@ -110,7 +110,7 @@ func (s *Service) fetchMissing(ctx context.Context, state cacheState, set *trust
 
 	default:
 		// Join the running fetches of the same edges.
-		s.edgeFlights.Do(ctx, keys, out, func(keys []likes.Edge, out []near.Answer[edge]) {
+		s.edgeFlights.Do(ctx, keys, out, func(keys []likes.Edge, out []localcache.Answer[edge]) {
 			s.fetchEdges(ctx, direct, set, keys, out)
 		})
 	}
@@ -123,7 +123,7 @@ func (s *Service) justWritten(e likes.Edge) bool {
 }
 
 // answerFetched builds the answer for a fetched edge, and counts the read in from.
-func (s *Service) answerFetched(ctx context.Context, e likes.Edge, fetched near.Answer[edge], seen []likes.Version, from *Reads) likes.Membership {
+func (s *Service) answerFetched(ctx context.Context, e likes.Edge, fetched localcache.Answer[edge], seen []likes.Version, from *Reads) likes.Membership {
 	// Prefer a newer state from the in-process cache, unless the user is erased.
 	v := fetched.Value
 	last, _, known := s.edges.Last(e)

@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/fold"
 )
@@ -40,11 +40,11 @@ type lane struct {
 	due     time.Time   // when to retry the failed window
 	lingers time.Time   // the next window may collect records until this time
 
-	leftWait    retry.Pause    // backoff after a failed cache update
-	leftDue     time.Time      // when to retry the failed cache update
-	beaten      time.Time      // time of the last heartbeats
-	unnoted     []likes.UserID // users whose cached sets lack a note, and must be evicted
-	unannounced []near.Change  // counts that were published since the last announcement
+	leftWait    retry.Pause         // backoff after a failed cache update
+	leftDue     time.Time           // when to retry the failed cache update
+	beaten      time.Time           // time of the last heartbeats
+	unnoted     []likes.UserID      // users whose cached sets lack a note, and must be evicted
+	unannounced []localcache.Change // counts that were published since the last announcement
 	readers     sync.WaitGroup
 	windowBuffers
 }

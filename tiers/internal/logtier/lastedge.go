@@ -4,14 +4,14 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/tiers/internal/ownedges"
 	"likectl/tiers/internal/usersets"
 )
 
 // lastEdge returns the last known state of an edge while its database is down. If no reliable state is known, it returns
 // an error, never "not liked".
-func (f *edgeFetch) lastEdge(i int, recent edge, set usersets.Set) near.Answer[edge] {
+func (f *edgeFetch) lastEdge(i int, recent edge, set usersets.Set) localcache.Answer[edge] {
 	e := f.keys[i]
 	stored := edgeOf(set.Register(e))
 	if stored.Version > recent.Version && !recent.erased {
@@ -22,11 +22,11 @@ func (f *edgeFetch) lastEdge(i int, recent edge, set usersets.Set) near.Answer[e
 	last := ownedges.LastKnown{Confirmed: f.inRecents(i), At: remembered, Unwatched: f.isUnwatched(i, set, remembered)}
 	overtaken := recent.N == 0 && f.mayBeOvertaken(e, recent)
 	if recent.Version == 0 || last.Outdated(set, e.Item) || overtaken {
-		return near.Answer[edge]{Err: ownedges.UnknownReaction(e.Item, f.out[i].Err)}
+		return localcache.Answer[edge]{Err: ownedges.UnknownReaction(e.Item, f.out[i].Err)}
 	}
 
 	recent.stale = true
-	return near.Answer[edge]{Value: recent}
+	return localcache.Answer[edge]{Value: recent}
 }
 
 // isUnwatched reports whether the database may have applied a write since the edge was remembered, without a trace in the

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
 )
@@ -138,7 +138,7 @@ func (l *lane) offer(ctx context.Context) bool {
 	for from := 0; from < len(l.cells); from += putKeys {
 		to := min(from+putKeys, len(l.cells))
 		errs, began := l.errs[from:to], time.Now()
-		_, failed := cells.Ask(ctx, l.cacheGuard, errs, func(ctx context.Context) {
+		_, failed := sharedcache.Ask(ctx, l.cacheGuard, errs, func(ctx context.Context) {
 			l.backs.Cells.Put(ctx, store.MarkID{}, l.cells[from:to], l.values[from:to], errs)
 		})
 		if l.without.unite {
@@ -174,9 +174,9 @@ func (l *lane) recordOffered() {
 }
 
 // changeOf returns the announcement of the i-th offered value. A shard's value is not the count, so its key goes alone.
-func (l *lane) changeOf(i int) near.Change {
+func (l *lane) changeOf(i int) localcache.Change {
 	u := l.owners[i]
-	change := near.Change{Key: u.Key, Value: l.values[i]}
+	change := localcache.Change{Key: u.Key, Value: l.values[i]}
 	sharded := l.layout.Stripes > 0 && store.Sharded(change.Value.Version)
 	whole := l.cells[i] == store.CellOf(u.Key) && !sharded
 	if whole || l.without.alone {

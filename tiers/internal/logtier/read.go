@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
 )
 
@@ -29,7 +29,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 }
 
 // CountsFrom is PageCounts for a request that has already looked its items' records up.
-func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
+func (s *Service) CountsFrom(ctx context.Context, copies *localcache.Copies, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
 	if !likes.ValidCountsPage(counters, items, out) {
 		return
 	}
@@ -65,8 +65,8 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 
 	// Fetch the others together, or join fetches that are already running.
 	if len(keys) > 0 {
-		answers := make([]near.Answer[count], len(keys))
-		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.countReads.Fetch(ctx, keys, out) })
+		answers := make([]localcache.Answer[count], len(keys))
+		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []localcache.Answer[count]) { s.countReads.Fetch(ctx, keys, out) })
 		bound = s.bound()
 		for i, a := range answers {
 			out[at[i]] = s.answerCount(keys[i], a, bound, &from)
@@ -87,7 +87,7 @@ func (s *Service) tokensOf(seen []likes.Version, k store.Key) (own []token) {
 
 // answerCount returns the fetched count, or a newer one from the in-process
 // cache.
-func (s *Service) answerCount(k store.Key, a near.Answer[count], bound int64, from *Reads) likes.Count {
+func (s *Service) answerCount(k store.Key, a localcache.Answer[count], bound int64, from *Reads) likes.Count {
 	if a.Err != nil {
 		from.Failed++
 		return likes.Count{Err: a.Err}
@@ -113,7 +113,7 @@ type view struct {
 
 // cached reads counts from Redis into out, and returns the indexes of the misses. An entry also counts as a miss if its
 // partition has no recent heartbeat, or if this instance has already served a newer value.
-func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) (missing []int) {
+func (s *Service) cached(ctx context.Context, keys []store.Key, out []localcache.Answer[count]) (missing []int) {
 	cacheUp := s.cache.Up()
 	began := time.Now()
 
@@ -164,7 +164,7 @@ func (s *Service) older(k store.Key, v store.CellValue) bool {
 // is filled only if no writer has revoked its lease meanwhile.
 func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out []count) error {
 	parts := make([]int, len(keys))
-	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
+	b := sharedcache.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
 	for i, k := range keys {
 		b.Keys[i] = store.CellOf(k)
 		parts[i] = s.group(k.Item)
@@ -229,7 +229,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 		return from.count(&from.Miss, s.answer(k.Item, &known, likes.FromCache, s.bound()))
 	}
 	if s.cache.Up() {
-		s.cache.Offer(ctx, &cells.Batch{Keys: []store.CellKey{store.CellOf(k)}, Values: []store.CellValue{baseOf(c.CellValue, s.Stripes)}})
+		s.cache.Offer(ctx, &sharedcache.Batch{Keys: []store.CellKey{store.CellOf(k)}, Values: []store.CellValue{baseOf(c.CellValue, s.Stripes)}})
 	}
 
 	// Add the operations that the database has not applied yet.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
 )
@@ -14,7 +14,7 @@ import (
 // recent reads the edges' recent operations from the cache. A cache failure
 // counts as a miss.
 func (s *Service) recent(ctx context.Context, edges []likes.Edge, out []store.Cell) {
-	cells.Read(ctx, s.CacheGuard, out, func(ctx context.Context) { s.Recents.Get(ctx, edges, out) })
+	sharedcache.Read(ctx, s.CacheGuard, out, func(ctx context.Context) { s.Recents.Get(ctx, edges, out) })
 }
 
 func (s *Service) newRecentReads() *fallback.Queue[likes.Edge, store.Cell] {
@@ -92,7 +92,7 @@ func (s *Service) writeRecents(ctx context.Context, _ int, ops []recentOp, _ []s
 
 	errs := make([]error, len(ops))
 	began := time.Now()
-	_, failed := cells.Ask(ctx, s.CacheGuard, errs, func(ctx context.Context) { s.Recents.Note(ctx, keys, values, errs) })
+	_, failed := sharedcache.Ask(ctx, s.CacheGuard, errs, func(ctx context.Context) { s.Recents.Note(ctx, keys, values, errs) })
 	s.recordCacheError(cmp.Or(errs...))
 	if s.hooks.Noted != nil {
 		s.hooks.Noted(len(ops), failed, time.Since(began))

@@ -15,15 +15,14 @@ import (
 
 	"likectl/pkg/base/batch"
 	"likectl/pkg/base/breaker"
-	"likectl/pkg/cells"
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/localcache"
+	"likectl/pkg/serving/sharedcache"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/listing"
 	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sharding/slots"
-	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/usersets"
 )
@@ -86,17 +85,17 @@ type Service struct {
 	fetchesInLag *semaphore.Weighted
 	recentWrites *batch.Batcher[recentOp, struct{}]
 
-	counts       *near.Counts
-	changes      *changelog.ChangeLog
+	counts       *localcache.Counts
+	changes      *sharedcache.ChangeLog
 	watches      bool // whether counts are kept until they change
-	edges        *near.Cache[likes.Edge, edge]
-	countFlights *near.Flights[store.Key, count]
-	edgeFlights  *near.Flights[likes.Edge, edge]
+	edges        *localcache.Cache[likes.Edge, edge]
+	countFlights *localcache.Flights[store.Key, count]
+	edgeFlights  *localcache.Flights[likes.Edge, edge]
 	sets         *usersets.Cache
 	lister       usersets.Lister
 	trust        atomic.Pointer[trust]
 
-	cache      *cells.Cache
+	cache      *sharedcache.Cache
 	countReads *fallback.Counts
 	edgeQueues []edgeQueues // by database
 	beats      []beats      // the latest aggregator heartbeats for each database
@@ -117,7 +116,7 @@ func Start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 }
 
 func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks, t timing, without omit) (*Service, error) {
-	fresh, err := near.FreshFor(cfg.NearFresh, t.nearFresh)
+	fresh, err := localcache.FreshFor(cfg.NearFresh, t.nearFresh)
 	if err != nil {
 		return nil, err
 	}
@@ -174,21 +173,21 @@ func (s *Service) prepareBackends() {
 
 // openCaches creates the readers of Redis, and the in-process caches, whose entries are used for the time fresh.
 func (s *Service) openCaches(cfg Config, fresh time.Duration) error {
-	s.cache = cells.New(s.Cells, s.CacheGuard, nil)
+	s.cache = sharedcache.New(s.Cells, s.CacheGuard, nil)
 	s.sets = usersets.New(s.SetCache, s.CacheGuard, usersets.Source{Whole: s.readUserSets, Items: s.itemsExcept(nil), Some: s.readWritten})
-	s.changes = changelog.ChangeLogOf(s.Cells, s.CacheGuard)
+	s.changes = sharedcache.ChangeLogOf(s.Cells, s.CacheGuard)
 	s.watches = s.changes != nil && s.sets != nil && fresh == s.timing.nearFresh
 
-	recent, edges, err := near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, near.OlderCount, olderEdge)
+	recent, edges, err := localcache.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, localcache.OlderCount, olderEdge)
 	if err != nil {
 		return err
 	}
 	s.edges = edges
-	s.counts = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters))
+	s.counts = localcache.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters))
 	s.counts.UseValues(s.Clock.Time)
 
-	s.countFlights = near.NewFlights[store.Key, count](fresh)
-	s.edgeFlights = near.NewFlights[likes.Edge, edge](fresh)
+	s.countFlights = localcache.NewFlights[store.Key, count](fresh)
+	s.edgeFlights = localcache.NewFlights[likes.Edge, edge](fresh)
 	return nil
 }
 

@@ -3,7 +3,7 @@ package logtier
 import (
 	"context"
 
-	"likectl/pkg/cells"
+	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
 )
 
@@ -72,8 +72,8 @@ func (s *Service) getCounts(ctx context.Context, keys []store.CellKey) []store.C
 }
 
 // fillShards caches the shards of a batch's sharded counters. After a failure, the next read misses and tries again.
-func (s *Service) fillShards(ctx context.Context, cluster int, filled *cells.Batch) {
-	var b cells.Batch
+func (s *Service) fillShards(ctx context.Context, cluster int, filled *sharedcache.Batch) {
+	var b sharedcache.Batch
 	for i, k := range filled.Keys {
 		if s.Stripes > 0 && store.Sharded(filled.Values[i].Version) {
 			b.Keys = s.shardKeys(b.Keys, k)

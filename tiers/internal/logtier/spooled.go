@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 )
 
 // spool stores operations locally after their append failed. They have fixed clocks, so late or repeated delivery is

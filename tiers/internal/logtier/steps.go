@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 )
 
 // steps assigns timestamps for edges whose stored timestamp is in the future. An operation on such an edge gets a
@@ -15,7 +15,7 @@ import (
 type steps struct {
 	newest atomic.Int64 // the highest future clock assigned to any edge
 	mu     sync.Mutex
-	last   *near.Cache[likes.Edge, likes.Clock]
+	last   *localcache.Cache[likes.Edge, likes.Clock]
 }
 
 // maxSteps limits how many edges have their last assigned timestamp remembered. In practice, far fewer edges have both a
@@ -23,7 +23,7 @@ type steps struct {
 const maxSteps = 4096
 
 func newSteps() (*steps, error) {
-	last, err := near.New[likes.Edge](near.Config{Entries: maxSteps, Fresh: time.Minute}, func(a, b likes.Clock) bool { return a < b })
+	last, err := localcache.New[likes.Edge](localcache.Config{Entries: maxSteps, Fresh: time.Minute}, func(a, b likes.Clock) bool { return a < b })
 	return &steps{last: last}, err
 }
 

@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/base/clock"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
-	"likectl/pkg/spool"
+	"likectl/pkg/serving/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
 	"likectl/tiers/internal/usersets"
@@ -32,10 +32,10 @@ type trust struct {
 	withoutDown *usersets.Partial
 }
 
-// groupTrust holds what the heartbeats vouch for; see [near.Ages].
+// groupTrust holds what the heartbeats vouch for; see [localcache.Ages].
 type groupTrust struct {
 	heard             int64 // the time of the oldest heartbeat
-	announced, shared near.Age
+	announced, shared localcache.Age
 }
 
 // vouched holds the oldest At and Applied of some heartbeats, in Unix microseconds. They are 0 if unknown.
@@ -148,11 +148,11 @@ func (s *Service) judgeGroup(t *trust, cluster, group int) groupTrust {
 	return groupTrust{heard: announced.at, announced: s.ageOf(announced), shared: s.ageOf(shared)}
 }
 
-func (s *Service) ageOf(v vouched) near.Age {
+func (s *Service) ageOf(v vouched) localcache.Age {
 	if v.applied > s.latest().UnixMicro() { // the reference clock was set back
-		return near.Age{}
+		return localcache.Age{}
 	}
-	return near.Age{AsOf: v.applied, Trusted: v.applied > 0 && s.isRecent(time.UnixMicro(v.at))}
+	return localcache.Age{AsOf: v.applied, Trusted: v.applied > 0 && s.isRecent(time.UnixMicro(v.at))}
 }
 
 // keepsUp reports whether heartbeats are recent, and so is their progress through the log.
@@ -162,10 +162,10 @@ func (t *trust) of(item likes.Item) *groupTrust {
 	return &t.groups[t.home.Cluster(item)][t.layout.Group(item)]
 }
 
-// ages is a [near.Ages].
-func (t *trust) ages(item likes.Item) (announced, shared near.Age) {
+// ages is a [localcache.Ages].
+func (t *trust) ages(item likes.Item) (announced, shared localcache.Age) {
 	if t.whole { // spares each item two hashes
-		age := near.Age{AsOf: t.all.applied, Trusted: true}
+		age := localcache.Age{AsOf: t.all.applied, Trusted: true}
 		return age, age
 	}
 	g := t.of(item)

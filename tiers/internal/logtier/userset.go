@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
 	"likectl/tiers/internal/usersets"
@@ -24,7 +24,7 @@ type trustedSet struct {
 	since int64
 	// settled has the items that this instance has not cached lately. It is empty if the spool or a version token may be newer
 	// than the databases.
-	settled near.RecentItems
+	settled localcache.RecentItems
 }
 
 func (t *trustedSet) allCurrent() bool { return t.Set != "" && t.trust == nil }
@@ -50,7 +50,7 @@ func (t *trustedSet) current(item likes.Item) bool {
 func (t *trustedSet) skipsMemory(item likes.Item) bool { return t.IsMarker() && t.settled.Has(item) }
 
 // provesAbsent reports whether a database's answer is enough to show that the user has never reacted.
-func (t *trustedSet) provesAbsent(item likes.Item, stored *near.Answer[edge]) bool {
+func (t *trustedSet) provesAbsent(item likes.Item, stored *localcache.Answer[edge]) bool {
 	return t.skipsMemory(item) && stored.Err == nil && stored.Value.Version == 0
 }
 
@@ -194,7 +194,7 @@ func (s *Service) readWritten(ctx context.Context, edges []likes.Edge, out []lik
 			return nil
 		}
 		rows := make([]store.EdgeAt, len(at[c]))
-		err := readAt(ctx, s, c, near.Pick(edges, at[c]), near.Pick(parts, at[c]), rows, storedEdges,
+		err := readAt(ctx, s, c, localcache.Pick(edges, at[c]), localcache.Pick(parts, at[c]), rows, storedEdges,
 			func(e likes.Edge) likes.Item { return e.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
 		for n, i := range at[c] {
 			if out[i] = rows[n].Register; rows[n].Erased {

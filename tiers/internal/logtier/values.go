@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 )
 
 // count is a count in the in-process cache. Without stripes its version is a log offset, and the count includes all of
 // the item's records below that offset.
-type count = near.Count
+type count = localcache.Count
 
 // edge is an edge in the in-process cache. Its version is its clock.
 type edge struct {

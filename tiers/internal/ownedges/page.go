@@ -6,7 +6,7 @@ import (
 	"iter"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -26,7 +26,7 @@ type OwnPage struct {
 
 	set usersets.Set
 	// settled has the items for which the set's answer is final.
-	settled near.RecentItems
+	settled localcache.RecentItems
 	// local counts the edges that needed no fetch.
 	local int
 }
@@ -37,7 +37,7 @@ func (p *OwnPage) NeedsSet(minItems int) bool { return len(p.Counters) > 1 || le
 // AnswerFromSet fills the page from the user's set. The caller must know that only this process's memory can be newer than
 // the set. inMemory has the items that memory has cached lately. The answers for all other items are final, and AnswerFromSet
 // returns those items.
-func (p *OwnPage) AnswerFromSet(set usersets.Set, inMemory near.RecentItems) (settled near.RecentItems) {
+func (p *OwnPage) AnswerFromSet(set usersets.Set, inMemory localcache.RecentItems) (settled localcache.RecentItems) {
 	set.Page(p.Counters, p.Items, p.Out)
 	p.set = set
 	p.settled = ^inMemory

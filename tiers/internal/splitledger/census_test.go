@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
-	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/logrecord"
 	"likectl/pkg/store/sharding/shard"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
+	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
 )
@@ -96,7 +96,7 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 		if partial != nil {
 			read = partial.Read
 		}
-		for n, found := range read(ctx, near.Pick(users, at), maxEdges) {
+		for n, found := range read(ctx, localcache.Pick(users, at), maxEdges) {
 			out[at[n]] = c.setOf(ctx, wants[at[n]], found)
 		}
 	}

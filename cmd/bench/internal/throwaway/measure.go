@@ -16,11 +16,11 @@ import (
 	"likectl/benchmarks/workload"
 	"likectl/migrate/installation"
 	"likectl/pkg/access/auth"
-	"likectl/pkg/adminapi"
+	"likectl/pkg/api/adminapi"
+	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/telemetry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
-	"likectl/pkg/scrape"
-	"likectl/pkg/telemetry"
 )
 
 // Measure starts a service, searches for its capacity, and removes it. The budget includes the start. The run in progress

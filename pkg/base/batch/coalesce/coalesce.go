@@ -2,7 +2,7 @@
 // directly in their callers' goroutines, without delay. Further reads are merged into a batch, which
 // starts when a running read ends or the batch is full. A small batch may also overlap slow reads; see [Spares].
 //
-// Unlike in the singleflight pattern (pkg/near), a call never joins a read that has already started. Its result
+// Unlike in the singleflight pattern (pkg/serving/localcache), a call never joins a read that has already started. Its result
 // therefore reflects all writes that finished before the call. Unlike a write in pkg/base/batch, a read is cancelled once
 // all its callers have stopped waiting.
 package coalesce

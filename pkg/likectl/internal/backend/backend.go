@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/changes"
 	"likectl/pkg/ids"
-	"likectl/pkg/itemmerge"
+	"likectl/pkg/jobs/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/listing"

@@ -1,0 +1,169 @@
+package importer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+
+	"likectl/pkg/base/retry"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+)
+
+// The Reader represents each text id by a handle: a temporary number that does not depend on the store. The Import
+// replaces the handles with stored keys, one batch or one run at a time.
+
+var (
+	// objectID matches an id as mongoexport writes it in CSV.
+	objectID = regexp.MustCompile(`^ObjectI[dD]\(["']?([0-9a-f]{24})["']?\)$`)
+	// mangled matches text ids that are valid, but were probably damaged by a spreadsheet or a script.
+	mangled = regexp.MustCompile(`^(\d+\.0|\d([.,]\d+)?[eE]\+\d+|(ObjectI[dD]|UUID)\(.*\)|b'.*'|=".*"|#N/A|#NAME\?|#REF!|\[object Object\])$`)
+)
+
+// Mangled counts the text ids or topics that look damaged by an export, such as 4711.0 or NaN. They are
+// imported as they are.
+type Mangled struct {
+	N     int64
+	First string
+}
+
+func looksMangled(text []byte) bool {
+	return len(text) > 0 && isNull(text) || string(text) == "undefined" || bytes.ContainsAny(text, `.+('"#[`) && mangled.Match(text)
+}
+
+func (m *Mangled) add(text []byte) {
+	if m.N++; m.N == 1 {
+		m.First = string(text)
+	}
+}
+
+func (m *Mangled) observe(id []byte) {
+	if looksMangled(id) {
+		m.add(id)
+	}
+}
+
+// Mangled reports how many of the text ids read so far look damaged.
+func (r *Reader) Mangled() Mangled { return r.schema.mangled }
+
+// parseText validates a text id and returns its handle, a temporary number that stands for it.
+func parseText(kind ids.Kind, text string) (int64, error) {
+	if text == "" {
+		return 0, errors.New("is missing")
+	}
+	return ids.Handle(text), ids.CheckInput(kind, text)
+}
+
+// id parses the user or item id in field f of the current record.
+func (r *Reader) id(f field) (int64, error) {
+	kind := f.kind()
+	if !r.config.Text.Of(kind) {
+		return parseID(r.fields[f])
+	}
+	if err := r.checkNotList(f); err != nil {
+		return 0, err
+	}
+	r.texts[kind] = r.config.Text.Normalize(string(r.fields[f]))
+	r.schema.mangled.observe(r.fields[f])
+	return parseText(kind, r.texts[kind])
+}
+
+// hasText reports whether a row may have a value that is taken as it is written.
+func (d *delimited) hasText() bool {
+	return d.text.Any() || d.catalog && slices.Contains(d.fields, itemTopic)
+}
+
+// split divides a row into d.cells. In a topic, and in all cells if the input has text ids, a quoted cell keeps its
+// spaces. An unquoted cell is trimmed, and becomes empty if it is NULL or \N.
+func (d *delimited) split(row []byte) (state quoting) {
+	if d.noQuotes {
+		d.cells = d.cellsOf(row, d.separator)
+	} else {
+		state = d.splitQuoted(row)
+	}
+	if !d.hasText() {
+		return state
+	}
+	for i, cell := range d.cells {
+		quoted := !d.noQuotes && len(cell) > 1 && cell[0] == '"' && closingQuote(cell) == len(cell)-1
+		isText := i < len(d.fields) && d.fields[i].isText(d.text)
+		if !isText && !d.text.Any() { // as in an input without topics
+			if quoted {
+				d.cells[i] = cell[1 : len(cell)-1]
+			}
+			continue
+		}
+		if quoted {
+			cell = bytes.ReplaceAll(cell[1:len(cell)-1], []byte(`""`), []byte(`"`))
+		} else if cell = bytes.TrimSpace(cell); string(cell) == `\N` || string(cell) == "NULL" {
+			cell = cell[:0]
+		} else if bytes.HasPrefix(cell, []byte("ObjectI")) {
+			cell = objectID.ReplaceAll(cell, []byte("$1"))
+		}
+		if isText && ids.LooksLikeFormula(string(cell)) {
+			cell = bytes.TrimPrefix(cell, []byte("'"))
+		}
+		d.cells[i] = cell
+	}
+	return state
+}
+
+// SetKeysWith sets the resolver for text ids. Call it before Run.
+func (i *Import) SetKeysWith(r ids.Resolver) { i.resolver = r }
+
+// names appends the text ids of the row just read: first the user id, then the item id.
+func (r *Reader) names(names []ids.Name, m *likes.Mutation) []ids.Name {
+	if r.config.Text.Users && m.Op != likes.Add {
+		names = append(names, ids.Name{Kind: ids.Users, Text: r.texts[ids.Users]})
+	}
+	if r.config.Text.Items {
+		names = append(names, ids.Name{Kind: ids.Items, Text: r.texts[ids.Items]})
+	}
+	return names
+}
+
+// keys returns the keys of text ids.
+func (i *Import) keys(ctx context.Context, names []ids.Name, mode ids.Mode) ([]int64, error) {
+	keys := make([]int64, 0, len(names))
+	err := inParts(ctx, &i.keysSize, i.config.CallTimeout, names, func(ctx context.Context, part []ids.Name) error {
+		found, err := i.resolver.Keys(ctx, part, mode)
+		if err == nil {
+			keys = append(keys, found...)
+		}
+		return err
+	})
+	return keys, err
+}
+
+// texts returns the text ids of keys.
+func (i *Import) texts(ctx context.Context, keys []int64) (map[int64]string, error) {
+	texts := map[int64]string{}
+	for some := range slices.Chunk(keys, i.namesPerCall()) {
+		err := retry.Do(ctx, func() error {
+			found, err := i.resolver.Texts(ctx, some)
+			maps.Copy(texts, found)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return texts, nil
+}
+
+// resolve replaces a batch's temporary handles with stored keys.
+func (i *Import) resolve(ctx context.Context, b *batch) error {
+	keys, err := i.keys(ctx, b.names, ids.Create)
+	for n, text := 0, i.reader.config.Text; err == nil && len(keys) > 0; n++ {
+		if text.Users {
+			b.replays[n].Edge.User, keys = likes.UserID(keys[0]), keys[1:]
+		}
+		if text.Items {
+			b.replays[n].Edge.Item.ID, keys = likes.ItemID(keys[0]), keys[1:]
+		}
+	}
+	return err
+}
