@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlstore"
-	"likectl/tiers/internal/edgefilter"
-	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/internal/usersets"
+	"likectl/tiers/tier4"
+	"likectl/tiers/tier4/edgefilter"
 )
 
 type atGeneration7 struct{ *postgres.Store }
@@ -38,7 +38,7 @@ func TestTheLogTiersGetTheirBackendsAbilities(t *testing.T) {
 	require.NotNil(t, b.Brokers)
 
 	tier.cfg.Tier = 4
-	ledger := tier.split(&b, splitledger.LedgerConfig{}, edgefilter.Config{}, Hooks{}).ledgers[0]
+	ledger := tier.split(&b, tier4.LedgerConfig{}, edgefilter.Config{}, Hooks{}).ledgers[0]
 	require.Same(t, ledger, b.Clusters[0].Database, "a wrapper would hide the Bloom filter")
 	require.Same(t, ledger, b.Clusters[0].Sets, "a wrapper would hide that edges are stored late")
 	generation, err := ledger.SetGeneration(t.Context())

@@ -8,9 +8,9 @@ import (
 
 	"likectl/pkg/base/clock"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/edgefilter"
-	"likectl/tiers/internal/logtier"
-	"likectl/tiers/internal/splitledger"
+	"likectl/tiers/tier3"
+	"likectl/tiers/tier4"
+	"likectl/tiers/tier4/edgefilter"
 )
 
 // From tier 4 on, a CLI command writes through the log, and waits until an aggregator has applied its records.
@@ -28,10 +28,10 @@ func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 	if running {
 		spare := &spareAggregator{tier: t, backends: &b, hooks: hooks.Aggregator}
 		t.Waiting = spare.startIfNeeded
-		t.split(&b, splitledger.LedgerConfig{Waiting: t.Waiting}, edgefilter.Config{}, hooks)
+		t.split(&b, tier4.LedgerConfig{Waiting: t.Waiting}, edgefilter.Config{}, hooks)
 		t.opened.Push("spare aggregator", spare.close)
 	} else {
-		t.split(&b, splitledger.LedgerConfig{}, edgefilter.Config{}, hooks)
+		t.split(&b, tier4.LedgerConfig{}, edgefilter.Config{}, hooks)
 		if err := t.startAggregator(ctx, b, hooks.Aggregator, hooks.Forgot); err != nil {
 			return err
 		}
@@ -63,12 +63,12 @@ const spareCheckEvery = 500 * time.Millisecond
 // leases that the command saw at its start may be those of another command, or of a process that had just ended.
 type spareAggregator struct {
 	tier     *Tier
-	backends *logtier.Backends
-	hooks    logtier.AggregatorHooks
+	backends *tier3.Backends
+	hooks    tier3.AggregatorHooks
 
 	mu      sync.Mutex
 	checked time.Time
-	started *logtier.Aggregator
+	started *tier3.Aggregator
 	closed  bool
 }
 

@@ -11,12 +11,12 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/slots"
 	"likectl/pkg/store/sqlstore"
-	"likectl/tiers/internal/logtier"
+	"likectl/tiers/tier3"
 )
 
 // spread configures b to distribute view and share events across stripes, and heartbeats across cache keys. Both stay
 // off if an older release of likectl may still be reading the topic.
-func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
+func (t *Tier) spread(ctx context.Context, b *tier3.Backends) error {
 	var allowed atomic.Bool
 	b.SpreadEvents = allowed.Load
 	if len(b.Clusters) > 1 {

@@ -7,16 +7,16 @@ import (
 	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
-	"likectl/tiers/internal/logtier"
-	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/tier2"
+	"likectl/tiers/tier3"
+	"likectl/tiers/tier4"
 )
 
 // Hooks report the measurements of every tier. A nil function is not called.
 type Hooks struct {
 	tier2.Hooks
-	Instance   logtier.Hooks
-	Aggregator logtier.AggregatorHooks
+	Instance   tier3.Hooks
+	Aggregator tier3.AggregatorHooks
 	// Looked receives the number of edges that the Bloom filter ruled out, and the number read from the edge store.
 	// Resharded receives the cause whenever a counter is split into shards or its shards are merged.
 	Looked    func(kind string, filtered, read int)
@@ -29,7 +29,7 @@ func (h *Hooks) ofWritePath() writepath.Hooks { return h.ofTier2().Hooks }
 
 // ofInstance returns the hooks for an instance at tier 3 or above. Lower tiers call h.Wrote after each commit. This
 // instance commits nothing itself, so the returned hooks call h.Wrote when operations are acknowledged.
-func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
+func (h *Hooks) ofInstance(lanes int) tier3.Hooks {
 	instance := h.Instance
 	if h.Wrote == nil {
 		return instance
@@ -38,17 +38,17 @@ func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
 		if h.Instance.Answered != nil {
 			h.Instance.Answered(ms, results)
 		}
-		logtier.TellWritten(ms, results, lanes, h.Wrote)
+		tier3.TellWritten(ms, results, lanes, h.Wrote)
 	}
 	return instance
 }
 
 // probed extends the hooks to report each window's outcome to the database's health check. A busy database then needs
 // no separate write probe.
-func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHooks {
+func probed(h tier3.AggregatorHooks, done []func(error)) tier3.AggregatorHooks {
 	next := h.Window
-	h.Window = func(cluster int, w logtier.WindowStats, took time.Duration, err error) {
-		if !splitledger.OfRegisters(err) {
+	h.Window = func(cluster int, w tier3.WindowStats, took time.Duration, err error) {
+		if !tier4.OfRegisters(err) {
 			done[cluster](err)
 		}
 		if next != nil {
@@ -59,7 +59,7 @@ func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHoo
 }
 
 // withLogging adds logging to the hooks for events that need an operator.
-func (t *Tier) withLogging(h logtier.AggregatorHooks) logtier.AggregatorHooks {
+func (t *Tier) withLogging(h tier3.AggregatorHooks) tier3.AggregatorHooks {
 	letter, out, regained := h.DeadLetter, h.OutOfLog, h.Regained
 	h.DeadLetter = func(cluster, partition int, offset int64, reason, err error) {
 		if err != nil {

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"likectl/pkg/base/lifecycle"
-	"likectl/tiers/internal/logtier"
 	"likectl/tiers/tier2"
+	"likectl/tiers/tier3"
 )
 
 // withJobLogs makes the aggregator's periodic jobs log their first failure and their recovery. It leaves heartbeats
 // to the cache's circuit breaker, because single ones often time out on a busy machine.
-func (t *Tier) withJobLogs(ctx context.Context, next logtier.AggregatorHooks) logtier.AggregatorHooks {
+func (t *Tier) withJobLogs(ctx context.Context, next tier3.AggregatorHooks) tier3.AggregatorHooks {
 	leases := t.jobPerDatabase(ctx, "leases of partitions", "leases of partitions were not renewed; retrying")
 	repairs := t.cacheRepairJob(ctx)
 	h := next

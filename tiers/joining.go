@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/logtier"
-	"likectl/tiers/internal/splitledger"
+	"likectl/tiers/tier3"
+	"likectl/tiers/tier4"
 	"likectl/tiers/tier5"
 )
 
@@ -27,21 +27,21 @@ func (s Stores) startCounting(ctx context.Context, cfg config.Config, c tier5.Co
 	if err := clk.Measure(ctx, s.Databases[0].Now); err != nil {
 		return nil, err
 	}
-	b := logtier.Backends{
+	b := tier3.Backends{
 		Slots: s.Ledgers("").Slots, Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes, Log: c.Log, Clock: clk,
 		Cells: noCache{}, Recents: noCache{}, Beats: noCache{},
 	}
 	var opened lifecycle.Stack
 	stop = func(ctx context.Context) error { return opened.Close(ctx, slog.New(slog.DiscardHandler)) }
 	for n := range s.Databases {
-		ledger := s.newLedger(n, splitledger.LedgerConfig{Topic: b.Topic, Layout: cfg.Layout()})
+		ledger := s.newLedger(n, tier4.LedgerConfig{Topic: b.Topic, Layout: cfg.Layout()})
 		opened.Push("ledger", ledger.Close)
-		b.Clusters = append(b.Clusters, logtier.Cluster{Database: joiningLedger{ledger, c.Allowed}})
+		b.Clusters = append(b.Clusters, tier3.Cluster{Database: joiningLedger{ledger, c.Allowed}})
 	}
-	limits := logtier.AggregatorConfig{
+	limits := tier3.AggregatorConfig{
 		Member: "join-" + rand.Text(), Life: cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
 	}
-	aggregator, err := logtier.StartAggregator(b, s.Dead, limits, reportingTo(c.Failed)) //nolint:contextcheck // the aggregator runs until stop
+	aggregator, err := tier3.StartAggregator(b, s.Dead, limits, reportingTo(c.Failed)) //nolint:contextcheck // the aggregator runs until stop
 	if err != nil {
 		return nil, errors.Join(err, stop(ctx))
 	}
@@ -50,22 +50,22 @@ func (s Stores) startCounting(ctx context.Context, cfg config.Config, c tier5.Co
 }
 
 // reportingTo returns hooks that pass an aggregator's errors to failed.
-func reportingTo(failed func(error)) logtier.AggregatorHooks {
+func reportingTo(failed func(error)) tier3.AggregatorHooks {
 	report := func(err error) {
 		if err != nil {
 			failed(err)
 		}
 	}
-	return logtier.AggregatorHooks{
+	return tier3.AggregatorHooks{
 		Leased:     func(_, _ int, err error) { report(err) },
-		Window:     func(_ int, _ logtier.WindowStats, _ time.Duration, err error) { report(err) },
+		Window:     func(_ int, _ tier3.WindowStats, _ time.Duration, err error) { report(err) },
 		ReadFailed: func(_, _ int, err error) { report(err) },
 	}
 }
 
 // joiningLedger grants leases only while [tier5.Counting.Allowed] says so.
 type joiningLedger struct {
-	*splitledger.Ledger
+	*tier4.Ledger
 	allowed func(context.Context) (bool, error)
 }
 

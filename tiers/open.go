@@ -19,8 +19,8 @@ import (
 	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/multidb"
-	"likectl/tiers/internal/logtier"
-	"likectl/tiers/internal/splitledger"
+	"likectl/tiers/tier3"
+	"likectl/tiers/tier4"
 	"likectl/tiers/tier5"
 )
 
@@ -70,7 +70,7 @@ type Tier struct {
 	Queued func() int
 	// Behind says how far the databases are behind the log, for the partitions that this process applies.
 	// It is nil if the process applies none.
-	Behind func() []logtier.Behind
+	Behind func() []tier3.Behind
 	// Applied returns a time up to which the whole log is applied, or zero if that is unknown. It is nil unless the tier
 	// serves with a log.
 	Applied func() time.Time
@@ -110,7 +110,7 @@ type Tier struct {
 	cache   *breaker.Backend                 // the circuit breaker of Redis; nil without one
 	sources []database                       // empty if the databases have no circuit breakers
 
-	recounters []*splitledger.Recounter // one for each database, from tier 4 on
+	recounters []*tier4.Recounter // one for each database, from tier 4 on
 
 	oldestSnapshot atomic.Int64 // a time.Duration
 }

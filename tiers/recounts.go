@@ -7,19 +7,19 @@ import (
 
 	"likectl/pkg/changes"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/logtier"
-	"likectl/tiers/internal/splitledger"
+	"likectl/tiers/tier3"
+	"likectl/tiers/tier4"
 )
 
 // startRecounters starts the repair of counts after lost commits. A process without an aggregator only reads its progress.
 // Until it ends, the database's counts are marked stale.
-func (t *Tier) startRecounters(ctx context.Context, s *splitledger.Store, b *logtier.Backends) {
+func (t *Tier) startRecounters(ctx context.Context, s *tier4.Store, b *tier3.Backends) {
 	if t.stores.shared(0) == nil {
 		return
 	}
 	feed := &changes.Feed{Databases: []changes.Database{t.stores.Databases[0]}, Log: t.log}
 	for n := range t.stores.Databases {
-		r := &splitledger.Recounter{
+		r := &tier4.Recounter{
 			Store:     s,
 			Database:  n,
 			Log:       t.log.With("database", n),

@@ -11,9 +11,9 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sharding/multidb"
-	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/usersets"
 	"likectl/tiers/tier2"
+	"likectl/tiers/tier3"
 )
 
 // Role says whether another tier uses the same data, as happens during a migration.
@@ -130,7 +130,7 @@ func (s roleStore) Dirty(ctx context.Context, age time.Duration, limit int) ([]s
 
 // roleDatabase wraps a log tier's database to respect the migration role.
 type roleDatabase struct {
-	logtier.Database
+	tier3.Database
 	role *role
 }
 

@@ -14,13 +14,13 @@ import (
 	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sharding/slots"
 	"likectl/pkg/store/sqlstore"
-	"likectl/tiers/internal/logtier"
-	"likectl/tiers/internal/splitledger"
+	"likectl/tiers/tier3"
+	"likectl/tiers/tier4"
 	"likectl/tiers/tier5"
 )
 
 // People erases and merges users.
-type People = logtier.People
+type People = tier3.People
 
 // Log is a topic.
 type Log interface {
@@ -106,10 +106,10 @@ func (s *Stores) several() *multidb.Store {
 }
 
 // newLedger combines a database with the edge store.
-func (s *Stores) newLedger(database int, c splitledger.LedgerConfig) *splitledger.Ledger {
+func (s *Stores) newLedger(database int, c tier4.LedgerConfig) *tier4.Ledger {
 	c.Registers = s.Registers
 	c.Edits = s.Databases[database]
 	shared := s.shared(database)
 	c.Server, c.Turns, c.Recounts = shared, shared, shared
-	return splitledger.NewLedger(s.Databases[database], c)
+	return tier4.NewLedger(s.Databases[database], c)
 }

@@ -14,9 +14,9 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/deadletter"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/tiers/tier3/deadletter"
 )
 
 // maxDeadLetters limits the page size, since a page is held in memory.

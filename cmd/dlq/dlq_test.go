@@ -15,7 +15,6 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
-	"likectl/pkg/deadletter"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
@@ -23,6 +22,7 @@ import (
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/configtest"
+	"likectl/tiers/tier3/deadletter"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }

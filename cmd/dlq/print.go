@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"likectl/cmd/cli"
-	"likectl/pkg/deadletter"
+	"likectl/tiers/tier3/deadletter"
 )
 
 // letter is a dead letter in JSON. Key and value are base64 unless they are valid text.

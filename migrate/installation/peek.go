@@ -13,12 +13,12 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/placement"
 	"likectl/pkg/store"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/sqlstore/tables"
+	"likectl/tiers"
 )
 
 // peek passes the databases to the callback, without locking or changing them. It does nothing if Postgres cannot be opened.
@@ -95,14 +95,14 @@ func (s anySchema) Placements(ctx context.Context) ([]store.Placement, error) {
 // peeked is a database that [peek] has opened.
 type peeked interface {
 	store.Walker
-	placement.PlacedDatabase
+	tiers.PlacedDatabase
 	Tables() tables.Store
 	HasLikers(ctx context.Context, n int64) (bool, error)
 	Names(ctx context.Context, keys []int64) ([]ids.Entry, error)
 }
 
 // refusal makes the same checks as [OpenTier]. The configuration must match the migration record, and
-// [checkServable] and [placement.CheckPlacement] must pass.
+// [checkServable] and [tiers.CheckPlacement] must pass.
 func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, all []peeked) error {
 	record, err := migrate.Load(ctx, registry)
 	if err != nil {
@@ -123,7 +123,7 @@ func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, 
 		return err
 	}
 	for _, edges := range all {
-		if _, err := placement.CheckPlacement(ctx, cfg, all[0], edges, record.Active()); err != nil {
+		if _, err := tiers.CheckPlacement(ctx, cfg, all[0], edges, record.Active()); err != nil {
 			return err
 		}
 	}

@@ -11,11 +11,11 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/placement"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sharding/slots"
 	"likectl/pkg/store/sqlstore/tables"
+	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
 
@@ -78,7 +78,7 @@ func checkMayMoveSlots(ctx context.Context, cfg config.Config, first *postgres.S
 	}
 
 	// Moving slots with the configuration of another tier would lose the counts.
-	if _, err := placement.CheckPlacement(ctx, cfg, first, first, false); err != nil {
+	if _, err := tiers.CheckPlacement(ctx, cfg, first, first, false); err != nil {
 		return usageerr.Mark(err)
 	}
 	return nil

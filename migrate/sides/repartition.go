@@ -9,10 +9,10 @@ import (
 	"likectl/migrate"
 	"likectl/pkg/config"
 	"likectl/pkg/jobs/reconcile/fromlog"
-	"likectl/pkg/placement"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
+	"likectl/tiers"
 )
 
 // unstripedRepartition is the move to another topic within tier 3. Both topics may write at once: Postgres changes a
@@ -67,7 +67,7 @@ type repartition struct {
 }
 
 func (m repartition) stores() topicStores {
-	return topicStores{placement.PlacementOf(m.serving.Config), m.serving.Postgres, m.serving.Flush}
+	return topicStores{tiers.PlacementOf(m.serving.Config), m.serving.Postgres, m.serving.Flush}
 }
 
 // target returns the target's configuration.
@@ -196,7 +196,7 @@ func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.
 // sameLog reports whether two configurations of a side need no migration.
 func sameLog(a, b config.Config, side migrate.Side) bool {
 	if side.Needs().Registers {
-		return placement.PlacementOf(a) == placement.PlacementOf(b)
+		return tiers.PlacementOf(a) == tiers.PlacementOf(b)
 	}
 	// A migration may have renamed an embedded topic.
 	return a.Layout() == b.Layout() && (side.Embedded || a.Kafka.Topic == b.Kafka.Topic)

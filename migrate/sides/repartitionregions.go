@@ -10,12 +10,12 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
-	"likectl/pkg/placement"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka/mirror"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/sqlstore/tables"
+	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
 
@@ -69,7 +69,7 @@ func (t *Tier) withRegions(ctx context.Context, cfg config.Config, f func([]conf
 func (m regionalRepartition) inEachRegion(ctx context.Context, f func(topicStores) error) error {
 	return m.serving.withRegions(ctx, m.serving.Config, func(configs []config.Config, all []*tier5.Stores) error {
 		for i, s := range all {
-			if err := f(topicStores{placement.PlacementOf(configs[i]), postgresOf(s), s.Flush}); err != nil {
+			if err := f(topicStores{tiers.PlacementOf(configs[i]), postgresOf(s), s.Flush}); err != nil {
 				return fmt.Errorf("region %s: %w", s.Region, err)
 			}
 		}

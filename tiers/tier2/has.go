@@ -8,7 +8,6 @@ import (
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/internal/ownedges"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -26,7 +25,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	if !likes.ValidHasPage(counters, user, items, out) {
 		return
 	}
-	page := ownedges.OwnPage{Counters: counters, User: user, Items: items, Out: out}
+	page := usersets.OwnPage{Counters: counters, User: user, Items: items, Out: out}
 	epoch := likes.Epoch(s.epoch.Load())
 	strained := s.strained()
 
@@ -94,7 +93,7 @@ func (s *Service) inMemory(e likes.Edge, set usersets.Set, epoch likes.Epoch, no
 }
 
 // answerMissing fetches the edges that memory could not answer. It reads an edge again if a version token is newer.
-func (s *Service) answerMissing(ctx context.Context, page *ownedges.OwnPage, set usersets.Set, seen []likes.Version, strained bool, from *Reads) {
+func (s *Service) answerMissing(ctx context.Context, page *usersets.OwnPage, set usersets.Set, seen []likes.Version, strained bool, from *Reads) {
 	// While the caches are strained, reads wait in the primary's queue.
 	turn := fallback.Direct
 	if strained {

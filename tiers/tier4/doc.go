@@ -1,7 +1,7 @@
 // Package tier4 keeps the edges in Cassandra, so that the load of a viral item is not concentrated on one partition,
 // one database row or one Redis key.
 //
-// It is tier 3's engine (tiers/internal/logtier) with three parts added, each in a package of its
+// It is tier 3's engine (tiers/tier3) with three parts added, each in a package of its
 // own, which tiers.Open assembles:
 //
 //	splitledger  counts exactly although edges and counts share no transaction

@@ -21,7 +21,7 @@ import (
 	"likectl/testcontainers/suites/tiertest"
 	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
-	"likectl/tiers/internal/logtier"
+	"likectl/tiers/tier3"
 )
 
 func post(id int) likes.Item { return likes.Item{Type: 1, ID: likes.ItemID(id)} }
@@ -255,7 +255,7 @@ func TestPagesOfHasLikedAreKeptWhileTheUserDoesNotWrite(t *testing.T) {
 	var read atomic.Int64
 	o := tiers.Options{Serve: true}
 	writer := start(t, cfg, o)
-	cfg.Data, o.Hooks.Instance.Read = t.TempDir(), func(_ string, from logtier.Reads) { read.Add(int64(from.Miss)) }
+	cfg.Data, o.Hooks.Instance.Read = t.TempDir(), func(_ string, from tier3.Reads) { read.Add(int64(from.Miss)) }
 	reader := start(t, cfg, o)
 	page := make([]likes.Item, 100)
 	for i := range page {

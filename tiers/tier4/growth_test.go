@@ -27,7 +27,7 @@ import (
 	"likectl/pkg/store/sqlstore/tables"
 	"likectl/testcontainers/support/longtest"
 	"likectl/tiers"
-	"likectl/tiers/internal/logtier"
+	"likectl/tiers/tier3"
 )
 
 // work counts records and rows, by kind and by the instance or database that handled them.
@@ -155,7 +155,7 @@ func (d meteredDatabase) CommitCounts(ctx context.Context, w store.CountWindow) 
 // logWindows returns the options of a server that logs its failed windows.
 func logWindows(t *testing.T) tiers.Options {
 	o := tiers.Options{Serve: true}
-	o.Hooks.Aggregator.Window = func(database int, _ logtier.WindowStats, _ time.Duration, err error) {
+	o.Hooks.Aggregator.Window = func(database int, _ tier3.WindowStats, _ time.Duration, err error) {
 		if err != nil {
 			t.Log("database", database, err)
 		}

@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
-	"likectl/tiers/internal/splitledger"
+	"likectl/tiers/tier4"
 )
 
 // scannedRegisters counts the rows that scans return.
@@ -34,7 +34,7 @@ func (r scannedRegisters) Scan(ctx context.Context, cursor []byte, limit int) ([
 // awaitFilters waits until the filters rule out new edges in all partitions, and checks that they hide none of the likes.
 func awaitFilters(t *testing.T, p *process, liked []likes.Mutation) {
 	t.Helper()
-	ledger := p.Store.(*splitledger.Store).Of(post(1)) //nolint:forcetypeassert // as at tier 4
+	ledger := p.Store.(*tier4.Store).Of(post(1)) //nolint:forcetypeassert // as at tier 4
 	var stored, unknown []likes.Edge
 	for _, m := range liked {
 		stored = append(stored, m.Edge)

@@ -16,11 +16,11 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
-	"likectl/pkg/placement"
 	"likectl/pkg/store"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/servable"
+	"likectl/tiers"
 )
 
 // Store is the copy. No server may be running on it.
@@ -97,7 +97,7 @@ func (s Store) checkDetachable(ctx context.Context) error {
 			return usageerr.Errorf("%s has been migrated to %v; nothing was changed; give its own configuration for that tier with -c", s.Name, side)
 		}
 	}
-	if _, err := placement.CheckPlacement(ctx, s.Config, s.Postgres[0], s.Postgres[0], false); err != nil {
+	if _, err := tiers.CheckPlacement(ctx, s.Config, s.Postgres[0], s.Postgres[0], false); err != nil {
 		return usageerr.Mark(err)
 	}
 	return s.CheckRegions(ctx, false)

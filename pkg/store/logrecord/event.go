@@ -11,7 +11,7 @@
 // user's own unlike, as opposed to one that a vote implies.
 //
 // "v" is the format version. An event with a newer version is dead-lettered
-// (pkg/deadletter), and can be replayed after an upgrade.
+// (tiers/tier3/deadletter), and can be replayed after an upgrade.
 package logrecord
 
 import (

@@ -18,7 +18,7 @@ import (
 )
 
 // TestTier3WhileSlotsMove adds a database under load, removes it while the command is killed at each step, and cleans
-// up. Counts must then equal edges. It takes two minutes, so it runs nightly; tiers/internal/logtier also tests moves.
+// up. Counts must then equal edges. It takes two minutes, so it runs nightly; tiers/tier3 also tests moves.
 func TestTier3WhileSlotsMove(t *testing.T) {
 	longtest.Only(t, "outages3")
 	t.Parallel()

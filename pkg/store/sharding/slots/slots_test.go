@@ -17,7 +17,7 @@ import (
 	"likectl/testcontainers/support/bubbletest"
 )
 
-// Moves under real aggregators are tested in tiers/internal/logtier and tiers/tier4.
+// Moves under real aggregators are tested in tiers/tier3 and tiers/tier4.
 
 // copyOf is a database's copy of the map, in memory.
 type copyOf struct {

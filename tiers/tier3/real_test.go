@@ -1,0 +1,40 @@
+package tier3_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/base/batch"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/clock"
+	"likectl/pkg/likes"
+	"likectl/testcontainers/support/simtest"
+	"likectl/tiers/tier3"
+)
+
+// nearFresh is the simulation's in-process cache TTL.
+const nearFresh = time.Second
+
+// startReal starts a real instance on a simulated node.
+func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *tier3.Service {
+	sp.Use(k.Node)
+	b := tier3.Backends{
+		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: recents{simtest.Recents{Node: k.Node}, k}, Beats: beats{k}, Clock: c,
+		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: breaker.Trusted{}, SetCache: k.setCache(), SetSlot: k.setSlot, Brokers: queue{k},
+		SpreadEvents: func() bool { return k.N == 0 || k.Seed%2 == 0 },
+	}
+	for _, db := range k.dbs {
+		b.Clusters = append(b.Clusters, k.cluster(db))
+	}
+	small := batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second}
+	cfg := tier3.Config{Read: small, Append: small, NearCounters: 1000, NearBytes: 1 << 20}
+	omit := k.broken.omit()
+	omit.Demand = k.sets
+	s, err := tier3.StartWithout(b, tier3.Own{Spool: sp}, tier3Contract, cfg, omit)
+	require.NoError(t, err)
+	return s
+}
+
+var tier3Contract = likes.Contract{Tier: 3, CountStaleness: 3 * time.Second, EdgeStaleness: 3 * time.Second}
