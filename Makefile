@@ -119,7 +119,7 @@ lint: linter format-check ## run golangci-lint with .golangci.yml, and check imp
 
 .PHONY: reference
 reference: ## write docs/reference from the commands, keys, routes and metrics in the code
-	go test ./cmd/root -run TestTheReferenceIsCurrent -update
+	go test ./cmd/internal/commands -run TestTheReferenceIsCurrent -update
 
 .PHONY: format
 format: linter ## rewrite the code the way `lint` wants it

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"likectl/migrate/copier"
+	"likectl/migrate/tablecopy"
 	"likectl/pkg/base/killpoint"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/jobs/derived"
@@ -39,7 +39,7 @@ const (
 type CrossStore struct {
 	serving End
 	// copier copies from the store that serves. It has no target in the first and last steps.
-	copier *copier.Copier
+	copier *tablecopy.Copier
 	// withTarget gives access to the target's store before its tier is open.
 	withTarget func(context.Context, func(tables.Store) error) error
 }
@@ -49,8 +49,8 @@ func NewCrossStore(r *Record, serving, standby tables.Store, withTarget func(con
 	return &CrossStore{r.Serving(), copierOf(serving, standby), withTarget}
 }
 
-func copierOf(from, to tables.Store) *copier.Copier {
-	return &copier.Copier{Name: derived.MigrationFollower, From: from, To: to, Tables: derived.Migrated()}
+func copierOf(from, to tables.Store) *tablecopy.Copier {
+	return &tablecopy.Copier{Name: derived.MigrationFollower, From: from, To: to, Tables: derived.Migrated()}
 }
 
 // CheckTarget returns ErrInvalid unless the target is empty, or is an outdated copy that an earlier
@@ -113,7 +113,7 @@ func (m *CrossStore) addNewTables(ctx context.Context, j *Job) error {
 	if err := errors.Join(c.Start(ctx), copierOf(c.To, c.From).Start(ctx)); err != nil {
 		return err
 	}
-	if err := c.Copy(ctx, copier.Position{Table: known}, func(copier.Page) error { return nil }); err != nil {
+	if err := c.Copy(ctx, tablecopy.Position{Table: known}, func(tablecopy.Page) error { return nil }); err != nil {
 		return err
 	}
 	return j.Save(ctx, tablesCheckpoint, len(c.Tables))

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/bench"
-	"likectl/migrate/copier"
+	"likectl/migrate/tablecopy"
 	"likectl/pkg/changes"
 	"likectl/pkg/changes/top"
 	"likectl/pkg/config"
@@ -76,7 +76,7 @@ func BenchmarkSteps(b *testing.B) {
 		both[i], err = postgres.Open(ctx, config.Default().Postgres.Store(config.Secret(pg.MigratedDatabase(b, "likectl_schema", postgres.SchemaUp))))
 		require.NoError(b, err)
 	}
-	rows := copier.Copier{Name: "region", From: both[0].Tables(), To: both[1].Tables(), Tables: tables.Spreadable()}
+	rows := tablecopy.Copier{Name: "region", From: both[0].Tables(), To: both[1].Tables(), Tables: tables.Spreadable()}
 	require.NoError(b, rows.Start(ctx))
 	for page := range 20 {
 		for i := range names {

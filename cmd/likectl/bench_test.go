@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/cli"
+	"likectl/cmd/internal/cli"
 )
 
 func TestABenchOfTiersLeavesNothingBehind(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/cmd/cli"
+	"likectl/cmd/internal/cli"
 )
 
 // TestInterruptedWhileItOpensWhatItWorksOn checks that a signal during startup is not reported as a failure.

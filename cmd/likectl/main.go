@@ -11,8 +11,8 @@ import (
 	"runtime/debug"
 	"syscall"
 
-	"likectl/cmd/cli"
-	"likectl/cmd/root"
+	"likectl/cmd/internal/cli"
+	"likectl/cmd/internal/commands"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -26,7 +26,7 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	ctx = untilHangup(ctx)
 
-	err := root.NewRootCmd().ExecuteContext(ctx)
+	err := commands.NewRootCmd().ExecuteContext(ctx)
 	if ctx.Err() != nil {
 		err = asInterruption(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"likectl/migrate/copier"
+	"likectl/migrate/tablecopy"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore/tables"
@@ -31,8 +31,8 @@ func followedTables() []*tables.Table {
 }
 
 // catalogCopier returns a copier that works only while the region's topology matches the given one.
-func catalogCopier(own, home *tier5.Stores, under tier5.Topology) *copier.Copier {
-	return &copier.Copier{Name: tier5.FollowerName(own.Region), From: home.CatalogTables(), To: replicaOf(own, home, under), Tables: followedTables()}
+func catalogCopier(own, home *tier5.Stores, under tier5.Topology) *tablecopy.Copier {
+	return &tablecopy.Copier{Name: tier5.FollowerName(own.Region), From: home.CatalogTables(), To: replicaOf(own, home, under), Tables: followedTables()}
 }
 
 // position records how current a region's copy of the catalog is. The region has all changes that the home region made up
@@ -65,11 +65,11 @@ type follower struct {
 	home     *tier5.Peer
 	erasures store.Eraser
 
-	catalog  *copier.Copier // nil until the home region has responded
+	catalog  *tablecopy.Copier // nil until the home region has responded
 	topology tier5.Topology
 	copied   position
 	recent   *recentPass // after a promotion, the rows that may differ from the new home's
-	at       copier.Position
+	at       tablecopy.Position
 	due      time.Time // time of the next comparison
 }
 
@@ -200,7 +200,7 @@ func (f *follower) compare(ctx context.Context) error {
 	if began.Before(f.due) {
 		return nil
 	}
-	err := f.catalog.Copy(ctx, f.at, func(p copier.Page) error {
+	err := f.catalog.Copy(ctx, f.at, func(p tablecopy.Page) error {
 		f.at = p.Next
 		if time.Since(began) > compareFor {
 			return errLater
@@ -208,7 +208,7 @@ func (f *follower) compare(ctx context.Context) error {
 		return nil
 	})
 	if err == nil {
-		f.at = copier.Position{}
+		f.at = tablecopy.Position{}
 		f.due = time.Now().Add(compareEvery)
 	}
 	if errors.Is(err, errLater) {

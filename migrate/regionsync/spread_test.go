@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/migrate/copier"
+	"likectl/migrate/tablecopy"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -87,7 +87,7 @@ func TestRegionsCopyItemsWhileTheySpread(t *testing.T) {
 	outdated.Databases, outdated.All = home.Databases[:1], home.Databases[0]
 	items := catalogCopier(own, &outdated, topology)
 	items.Tables = []*tables.Table{tables.Items}
-	err = items.Copy(ctx, copier.Position{}, func(copier.Page) error { return nil })
+	err = items.Copy(ctx, tablecopy.Position{}, func(tablecopy.Page) error { return nil })
 	require.ErrorIs(t, err, tables.ErrElsewhere, "a configuration without the second database")
 	requireRows(added)
 

@@ -30,7 +30,7 @@ contend() { # PACKAGE PATTERN COUNT; the variables TESTS and ROUNDS replace the 
     xargs -P 4 -I{} "$work/contending" -test.timeout 30m -test.run "${TESTS:-$2}" -test.count "${ROUNDS:-$3}")
 }
 
-shard_contention() { contend ./cmd/app 'Features|Region|Eras|Merge' 5; }
+shard_contention() { contend ./cmd/internal/server 'Features|Region|Eras|Merge' 5; }
 shard_crashes() { LIKECTL_KILLS=200 long -run "$crashes" ./testcontainers/suites/tiertest ./testcontainers/e2e/conformancetest; }
 shard_outages1() { long -skip '^TestTier|^TestRecovery' ./testcontainers/e2e/balancetest; }
 shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./testcontainers/e2e/balancetest; }
@@ -71,7 +71,7 @@ shard_versions() {
   return $code
 }
 shard_browsers() { make -s build && testcontainers/scripts/browser.sh install-all && LIKECTL_TEST_LONG=1 testcontainers/scripts/browser.sh test engines provider released; }
-shard_ids() { long -run TestTextIDsConform ./cmd/app; }
+shard_ids() { long -run TestTextIDsConform ./cmd/internal/server; }
 shard_walk() { long -parallel 3 -run '^TestWalk' ./cmd/likectl; }
 shard_commands() { long_files "TestTextIDsConform|^TestWalk|$crashes" $(go list ./cmd/... ./pkg/... | grep -v /pkg/store); }
 shard_growth() { long -run "$growth" ./tiers/tier4 ./tiers/internal/{splitledger,logtier}; }

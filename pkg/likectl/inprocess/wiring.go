@@ -32,7 +32,7 @@ import (
 	"likectl/tiers/tier1"
 )
 
-// wiring builds a service from the parts and defaults that a server uses. It cannot call migrate/installation, which
+// wiring builds a service from the parts and defaults that a server uses. It cannot call cmd/internal/service, which
 // links the drivers of all tiers.
 type wiring struct {
 	*Service

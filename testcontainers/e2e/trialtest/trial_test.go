@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/migrate/copier"
 	"likectl/migrate/regionsync"
+	"likectl/migrate/tablecopy"
 	"likectl/pkg/jobs/backup"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -74,9 +74,9 @@ func TestBackupAndRestore(t *testing.T) {
 func TestMigrationBetweenEngines(t *testing.T) {
 	for _, pair := range [][2]database{{openSQLite(t), openPostgres(t)}, {openPostgres(t), openSQLite(t)}} {
 		from, to := filled(t, pair[0]), pair[1]
-		c := &copier.Copier{Name: "trial", From: from.Tables(), To: to.Tables(), Tables: tables.All()}
+		c := &tablecopy.Copier{Name: "trial", From: from.Tables(), To: to.Tables(), Tables: tables.All()}
 		require.NoError(t, c.Start(t.Context()))
-		require.NoError(t, c.Copy(t.Context(), copier.Position{}, func(copier.Page) error { return nil }))
+		require.NoError(t, c.Copy(t.Context(), tablecopy.Position{}, func(tablecopy.Page) error { return nil }))
 		to.requireRows(t, slices.Concat(inFirst, inSecond)...)
 		from.exec(t, "delete from pins where item_id = 1; update pins set note = 'd'; insert into mutes values (1, 2)")
 		_, err := c.Drain(t.Context())

@@ -1,0 +1,278 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/internal/cli"
+	"likectl/cmd/internal/service"
+	"likectl/pkg/base/progress"
+	"likectl/pkg/base/retry"
+	"likectl/pkg/jobs/importer"
+)
+
+// An application writes each click twice, so one side has it first.
+const (
+	// sourceDelay is how long a click may take from the service to the source.
+	sourceDelay = 2 * time.Second
+	// serviceDelay is how long a click may take from the source to the service.
+	serviceDelay = 5 * time.Second
+)
+
+// minUnlikes is the number of likes that a repair may remove however few rows its source has.
+const minUnlikes = 100
+
+// Comparing holds the options of --compare.
+type Comparing struct {
+	Compare, Repair bool
+	// AsOf is when the source's export began, or zero.
+	AsOf time.Time
+	// MaxUnlikes limits the likes that a repair removes. Zero selects the default.
+	MaxUnlikes int64
+}
+
+// addComparingFlags adds the flags of a comparison, and returns a function that parses them.
+func addComparingFlags(cmd *cobra.Command) func(importOptions) (Comparing, error) {
+	var c Comparing
+	var asOf string
+	set := cmd.Flags()
+	set.BoolVar(&c.Compare, "compare", false, "write nothing, and list the likes that only the source or only the service has")
+	set.BoolVar(&c.Repair, "repair", false, "compare, and make the service agree with the source")
+	set.StringVar(&asOf, "as-of", "", "`TIME` at which the export of a compared file or pipe began, or how long ago, such as 10m")
+	set.Int64Var(&c.MaxUnlikes, "max-unlikes", 0, "let --repair remove up to `N` likes; default: as many as the source has rows, or 100")
+
+	return func(o importOptions) (_ Comparing, err error) {
+		now := time.Now()
+		c.Compare = c.Compare || c.Repair
+		if c.AsOf, err = cli.ParseTime("--as-of", asOf, now); err != nil {
+			return c, err
+		}
+
+		switch {
+		case !c.Compare && asOf != "", !c.Repair && set.Changed("max-unlikes"):
+			return c, cli.Usagef("--as-of is for --compare and --repair, and --max-unlikes for --repair")
+		case c.Compare && o.Reading.Table != "":
+			return c, cli.Usagef("--compare and --repair are for likes, and not for %s", o.Reading.Table)
+		case c.Compare && o.Create:
+			return c, cli.Usagef("--compare and --repair need an existing store; leave out --create")
+		case c.AsOf.After(now):
+			return c, cli.Usagef("--as-of %s is in the future", asOf)
+		case set.Changed("max-unlikes") && c.MaxUnlikes < 1:
+			return c, cli.Usagef("--max-unlikes is %d, want 1 or more", c.MaxUnlikes)
+		}
+		return c, nil
+	}
+}
+
+// compare compares the source with the service, repairs the service if the options say so, and prints a report.
+func compare(ctx context.Context, s streams, o importOptions) (err error) {
+	began := time.Now()
+	if err := o.describe(ctx); err != nil {
+		return err
+	}
+	service, err := o.Open(ctx, service.Options{Register: o.Repair && !o.DryRun})
+	if err != nil {
+		return cli.Unchanged(err)
+	}
+	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
+
+	c := &comparison{importOptions: o, streams: s, service: service, began: began}
+	err = c.run(ctx)
+	if err != nil && ctx.Err() != nil {
+		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; it is safe to run the command again", c.name()))
+	}
+	return err
+}
+
+// comparison is one run of --compare.
+type comparison struct {
+	importOptions
+	streams
+	service  *service.Installation
+	began    time.Time
+	snapshot importer.Snapshot
+	reader   *importer.Reader
+	work     *importer.Comparison
+}
+
+func (c *comparison) run(ctx context.Context) error {
+	in, err := c.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
+
+	config := importer.DefaultConfig()
+	config.Batch = c.Batch
+	config.Skip = c.Skip
+	if c.work, err = importer.NewComparison(c.reader, c.service, c.service.IDs.Resolver, c.snapshot, config); err != nil {
+		return err
+	}
+	defer c.work.Close()
+
+	read, err := c.read(ctx, in.total)
+	if err != nil {
+		return err
+	}
+	_ = in.close() // its transaction would hold back vacuum
+
+	bar := c.progress("likes compared", read.Lines)
+	found, err := c.work.Compare(ctx)
+	bar.Stop()
+	if err != nil {
+		return cli.Unchanged(fmt.Errorf("compare %s: %w", c.name(), err))
+	}
+
+	r := c.newReport(read, found)
+	refusal := c.checkRepair(r)
+	if c.Repair && !c.DryRun && refusal == nil {
+		if err := c.repair(ctx, r); err != nil {
+			return err
+		}
+	}
+	r.Seconds = rounded(time.Since(c.began))
+	return cmp.Or(r.print(c.out, c.Output), refusal, c.verdict(r))
+}
+
+func (c *comparison) progress(unit string, total int64) *progress.Reporter {
+	return progress.Start(c.err, unit, func() progress.Sample { return progress.Sample{Done: c.work.Done(), Total: total} })
+}
+
+// open opens the source, and finds out when it was read.
+func (c *comparison) open(ctx context.Context) (*input, error) {
+	now, err := c.service.Now(ctx)
+	if err != nil {
+		return nil, cli.Unchanged(err)
+	}
+	start := now.Add(-time.Since(c.began)) // on the service's clock
+
+	// A query waits, so that it has every click before the command's start.
+	if c.From != "" {
+		if err := retry.Sleep(ctx, sourceDelay-time.Since(c.began)); err != nil {
+			return nil, err
+		}
+	}
+	in, err := c.openSource(ctx, c.in)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.openReader(ctx, in); err != nil {
+		_ = in.close()
+		return nil, unread(ctx, c.importOptions, err)
+	}
+
+	c.snapshot = snapshotOf(in, start, c.AsOf)
+	return in, nil
+}
+
+func (c *comparison) openReader(ctx context.Context, in *input) (err error) {
+	reading := c.Reading
+	reading.Unranked = true
+	if in.rows == nil { // only a file's dates need a first pass, since nothing is written before the last row
+		if reading, err = in.survey(ctx, c.err, reading, c.Skip); err != nil {
+			return err
+		}
+	}
+	c.reader, err = in.open(ctx, reading)
+	return err
+}
+
+// snapshotOf says when an open source was read. Only a query shows that. A file was read some time before it was last
+// written, and a pipe may come from a file.
+func snapshotOf(in *input, start, asOf time.Time) importer.Snapshot {
+	s := importer.Snapshot{Complete: start.Add(-sourceDelay), Settled: time.Now().Add(serviceDelay)}
+	switch {
+	case in.rows != nil:
+		lag, known := in.rows.Lag()
+		s.Complete = start.Add(-lag)
+		s.Certain = known
+	case in.file != nil && in.modified.Before(start):
+		s.Complete = in.modified.Add(-sourceDelay)
+		s.Settled = in.modified.Add(serviceDelay)
+	}
+
+	if !asOf.IsZero() {
+		s.Complete = asOf.Add(-sourceDelay)
+		s.Certain = true
+	}
+	return s
+}
+
+// read reads the whole source, and prints the notices about it.
+func (c *comparison) read(ctx context.Context, total int64) (importer.Summary, error) {
+	bar := c.progress("lines", total)
+	read, err := c.work.Read(ctx)
+	bar.Stop()
+
+	var bad *importer.LineError
+	switch {
+	case errors.As(err, &bad):
+		bad.InRow = true
+		return read, unread(ctx, c.importOptions, bad)
+	case errors.Is(err, importer.ErrRefused):
+		return read, unread(ctx, c.importOptions, err)
+	case err != nil:
+		return read, cli.Unchanged(fmt.Errorf("%s: %w", c.name(), err))
+	case read.Lines == 0:
+		return read, cli.Usagef("%s has no good rows, so it names no item type and counter to compare; nothing was changed", c.name())
+	}
+	_, err = io.WriteString(c.err, wrapNotices(notices(c.importOptions, read, c.reader)))
+	return read, err
+}
+
+// checkRepair refuses a repair from a source that seems incomplete, since it would remove the likes that the source lacks.
+func (c *comparison) checkRepair(r *comparisonReport) error {
+	if !c.Repair {
+		return nil
+	}
+	unlikes := r.Repair.Unlikes
+	limit := cmp.Or(c.MaxUnlikes, max(r.Lines+r.Filtered, minUnlikes))
+	switch {
+	case r.Skipped > 0 && unlikes > 0:
+		return cli.Usagef("%s has %s, whose likes a repair might remove; nothing was changed; correct them, or leave them out with --where",
+			c.name(), cli.Count(r.Skipped, "bad line"))
+	case unlikes > limit:
+		return cli.Usagef("the repair would remove %s, and %s has %s; nothing was changed; give it the whole table, "+
+			"or if those likes are wrong, add --max-unlikes %d", cli.Count(unlikes, "like"), c.name(), cli.Count(r.Lines, "row"), unlikes)
+	default:
+		return nil
+	}
+}
+
+func (c *comparison) repair(ctx context.Context, r *comparisonReport) error {
+	total := r.Repair.Likes + r.Repair.Unlikes
+	bar := c.progress("repairs", total)
+	sum, err := c.work.Repair(ctx)
+	bar.Stop()
+	if err != nil {
+		return fmt.Errorf("repair: %w; at least %d of %d differences are repaired; run the command again to complete it", err, sum.Applied(), total)
+	}
+	r.Repair.Done = true
+	r.Repair.Superseded = sum.Superseded
+	return nil
+}
+
+// verdict returns an error if differences remain.
+func (c *comparison) verdict(r *comparisonReport) error {
+	differences := cli.Count(r.OnlySource.Count+r.OnlyLikectl.Count, "like")
+	const whenRead = "--as-of TIME, the time at which its export began"
+	switch {
+	case r.Agree:
+		return nil
+	case !c.Repair && c.snapshot.Certain:
+		return fmt.Errorf("%s and likectl differ in %s; nothing was changed; to make likectl agree, add --repair", c.name(), differences)
+	case !c.Repair:
+		return fmt.Errorf("%s and likectl differ in %s; nothing was changed; to make likectl agree, add --repair and %s", c.name(), differences, whenRead)
+	case r.Repair.Protected > 0:
+		return fmt.Errorf("the repair leaves out %s, because a user's own click may be newer than %s; add %s",
+			cli.Count(r.Repair.Protected, "difference"), c.name(), whenRead)
+	default:
+		return nil
+	}
+}

@@ -1,0 +1,76 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"likectl/cmd/internal/service"
+	"likectl/migrate"
+	"likectl/migrate/tiermove"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
+)
+
+// crossStore returns the move between SQLite and Postgres.
+func (h *Host) crossStore(r *migrate.Record) (migrate.Move, error) {
+	serving := h.Serving().Tier
+	var standby tables.Store
+	if s := h.find(r.Side(r.Serving().Other())); s != nil {
+		standby = s.Tier.Tables()[0]
+	} else if r.BothOpen() {
+		return nil, fmt.Errorf("%v is not open", r.Side(r.Serving().Other()))
+	}
+	return migrate.NewCrossStore(r, serving.Tables()[0], standby, func(ctx context.Context, f func(tables.Store) error) error {
+		cfg, err := tiermove.Config(h.Config, r, r.Side(migrate.Target))
+		if err != nil {
+			return err
+		}
+		t, err := serving.OpenSide(ctx, cfg, r.Side(migrate.Target), service.Options{})
+		if err != nil {
+			return err
+		}
+		if err = f(t.Tables()[0]); err == nil {
+			err = copyRules(ctx, serving, t)
+		}
+		if err == nil && !t.Side.Embedded { // register the current secret, so that tokens stay valid
+			err = t.Postgres[0].ClaimSecret(ctx, datadir.Fingerprint(serving.Secret), true)
+		}
+		return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	}), nil
+}
+
+// copyRules gives the target of a move the rules that the source has recorded.
+func copyRules(ctx context.Context, from, to *service.Tier) error {
+	p, err := profile.Read(ctx, from.Tables()[0])
+	if err != nil {
+		return err
+	}
+	if from.Config.IDs.Text().Any() { // a store of an earlier release has no profile
+		p.IDs = from.Config.IDs.Text()
+	}
+	// The target may have outdated rules from a time when it served.
+	if err := profile.Replace(ctx, to.Tables()[0], func(old *profile.Profile) { old.SetRules(p.Rules()) }); err != nil {
+		return err
+	}
+	return to.RecordRules(ctx, p.IDs, p.Counters, p.Policy)
+}
+
+// takeOver moves the migration record and write access to the store that is about to serve. It does so only in a move
+// between SQLite and Postgres.
+func (h *Host) takeOver(ctx context.Context, r *migrate.Record, next *Stack) error {
+	if !r.Exclusive() || !r.BothOpen() {
+		return nil
+	}
+	if err := migrate.HandOver(ctx, *r, next.Tier.Registry()); err != nil {
+		return err
+	}
+	return migrate.TakeOver(ctx, next.Tier.Tables()[0], func() (tables.Store, error) {
+		before, err := h.open(ctx, r, r.Side(r.Serving().Other()))
+		if err != nil {
+			return nil, err
+		}
+		return before.Tier.Tables()[0], copyRules(ctx, before.Tier, next.Tier) // a restart may have changed them
+	})
+}

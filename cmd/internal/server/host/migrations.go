@@ -1,0 +1,98 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"likectl/cmd/internal/service"
+	"likectl/migrate"
+	"likectl/migrate/tiermove"
+	"likectl/pkg/api/telemetry"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/usageerr"
+	"likectl/pkg/config"
+)
+
+// Start begins to serve tier t, and takes ownership of it. The host then follows migrations until the caller closes the
+// given [lifecycle.Stack].
+func (h *Host) Start(ctx context.Context, t *service.Tier, opened *lifecycle.Stack) error {
+	t.SetMigration(&t.Record)
+	h.base = t.Base
+	first, err := h.newStack(ctx, t)
+	if err != nil {
+		return err
+	}
+	h.stacks = []*Stack{first}
+	opened.Push("tiers", h.close)
+	if err := h.serve(ctx, first); err != nil {
+		return err
+	}
+	h.Node = migrate.NewNode(service.InstanceName(h.Config), registry{h}, h, h.Log)
+	if t.Stores.Answered() {
+		if err := h.Node.Join(ctx); err != nil {
+			h.Log.Warn("this instance is not listed for migrations yet", "error", err)
+		}
+	}
+	opened.Push("list of instances", func(ctx context.Context) error { h.Node.Leave(ctx); return nil })
+	opened.Go(ctx, "migrations", h.Node.Run)
+	return nil
+}
+
+// Migrate carries out a request of `likectl migrate`.
+func (h *Host) Migrate(ctx context.Context, q migrate.Request) (migrate.Status, error) {
+	if q.Execute {
+		defer h.Node.Wake()
+	}
+	return tiermove.Control(h.Config, registry{h}, h.Serving().Tier.AsSide()).Do(ctx, q)
+}
+
+// StandIn lets a command carry out a migration itself if no instance is registered, and reports whether that is the case.
+// The command then acts as an instance without listeners until the installation is closed. Meanwhile, the caller may use
+// only the installation's Migrate and Close functions.
+func StandIn(ctx context.Context, cfg config.Config, in *service.Installation) (alone bool, err error) {
+	if in.Tier == nil {
+		return false, nil
+	}
+	status, err := in.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
+	if err == nil && len(status.Instances) > 0 && status.Record.Active() && migrate.CrossesStores(status.Record.Route) {
+		err = usageerr.Mark(tiermove.NeedsAdmin(cfg))
+	}
+	if err != nil || len(status.Instances) > 0 {
+		return false, err
+	}
+
+	// Close the tier, in order to open it again as an aggregator.
+	if err := in.Close(ctx); err != nil {
+		return false, err
+	}
+	if in.Tier.Side.Embedded && !status.Record.Active() { // a migration under way drains its tiers itself
+		if err := service.ApplyBacklog(ctx, in.Tier.Config); err != nil {
+			return false, fmt.Errorf("the data folder's backlog cannot be applied; it is kept, and no migration was started: %w", err)
+		}
+	}
+
+	// Use the recorded rules. The tier and the regions, too, may have come from the data folder.
+	serving := in.Tier.Config
+	if !in.Tier.Side.Embedded && !serving.Needs().Regions {
+		serving = serving.WithBackends(cfg)
+	}
+	serving.Roles = []string{config.RoleAggregator}
+	t, err := service.OpenTier(ctx, serving, service.Options{Serve: true})
+	if err != nil {
+		return false, err
+	}
+
+	// Start a host, which takes over the installation's Migrate and Close.
+	h := &Host{Config: serving, Log: service.Quiet(), RegionMetrics: sync.OnceValue(telemetry.New().Regions)}
+	if t.Side.Embedded {
+		h.Config = t.MigrationConfig(cfg)
+	}
+	if t.Stores.Spool != nil {
+		t.Stores.Spool.ResolveWith(t.Codec.Resolver)
+	}
+	opened := new(lifecycle.Stack)
+	in.Migrate = h.Migrate
+	in.Close = func(ctx context.Context) error { return opened.Close(ctx, h.Log) }
+	return true, h.Start(ctx, t, opened)
+}

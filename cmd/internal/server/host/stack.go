@@ -1,0 +1,150 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"likectl/cmd/internal/service"
+	"likectl/migrate/regionsync"
+	"likectl/pkg/access/visibility"
+	"likectl/pkg/api/httpapi"
+	"likectl/pkg/base/breaker"
+	"likectl/pkg/base/lifecycle"
+	"likectl/pkg/base/retry"
+	"likectl/pkg/changes"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+)
+
+// Stack is a tier together with its HTTP handlers. A host normally has one stack, and two during a migration.
+type Stack struct {
+	Tier   *service.Tier
+	Ladder *breaker.Monitor
+	Health *httpapi.Health
+	Feed   *changes.Feed
+	// The [Server] sets the next four fields. API and Visibility stay nil in an instance without the API role.
+	API        *httpapi.API
+	Visibility *visibility.Guard
+	Admin      http.Handler
+	// StartWorkers is called whenever the stack begins to serve.
+	StartWorkers func(context.Context) error
+	// Opened is closed when the stack closes. Workers is closed when the stack stops serving.
+	Opened, Workers lifecycle.Stack
+
+	host    *Host
+	rules   string // see [migrate.Member.Rules]
+	calls   calls
+	catalog catalogCheck
+
+	warming sync.Mutex
+	warmUps int
+}
+
+// newStack builds a stack and takes ownership of its tier. The tier's secret must be loaded.
+func (h *Host) newStack(ctx context.Context, t *service.Tier) (s *Stack, err error) {
+	s = &Stack{Tier: t, host: h, rules: t.RulesDigest()}
+	s.Opened.Push("tier", t.Close)
+	if s.Ladder, err = t.StartProbes(ctx, h.Log); err == nil {
+		s.Health = httpapi.NewHealth(h.Log, s.Ladder)
+		err = s.openFeed(ctx)
+	}
+	if err == nil && t.Config.Needs().Regions {
+		t.StartRegionWorkers(ctx, h.RegionMetrics(), s.Health.Stopping)
+		if t.Config.Embedded && t.Config.Region == t.Config.Home() {
+			err = t.StartEmbedded(ctx, h.Server)
+		}
+		if err == nil && h.Config.Has(config.RoleAPI) {
+			s.awaitJoin(ctx)
+			s.warmUp(ctx)
+		}
+	}
+	if err == nil && h.Server != nil {
+		err = h.Server.AddHandlers(ctx, s)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.close(context.WithoutCancel(ctx)))
+	}
+	if s.API != nil && t.Stores.Regions != nil {
+		s.followPromotions(ctx)
+	}
+	return s, nil
+}
+
+// Draining reports whether the stack is about to be replaced, or has been.
+func (s *Stack) Draining() bool { return s.host.held.Load() != nil || s.host.Serving() != s }
+
+// warmUp keeps an instance unready until its region has the catalog of a new home region.
+func (s *Stack) warmUp(ctx context.Context) {
+	if !s.awaitCatalog(ctx) {
+		return
+	}
+	s.addWarmUps(1)
+	s.host.Log.Info("not ready until this region has the items, blocks and follows of the new home region")
+	s.Opened.Go(ctx, "warming up", func(ctx context.Context) {
+		for retry.Sleep(ctx, 200*time.Millisecond) == nil {
+			if !s.awaitCatalog(ctx) {
+				s.addWarmUps(-1)
+				return
+			}
+		}
+	})
+}
+
+// addWarmUps counts the reasons why the instance is not ready yet, since they can overlap.
+func (s *Stack) addWarmUps(n int) {
+	s.warming.Lock()
+	defer s.warming.Unlock()
+	s.warmUps += n
+	s.Health.Warming(s.warmUps > 0)
+}
+
+// awaitCatalog gives a region that missed a promotion some time to replace its catalog, in which deleted and private
+// items may still be public. It reports whether the catalog is still outdated.
+func (s *Stack) awaitCatalog(ctx context.Context) (outdated bool) {
+	ctx, cancel := context.WithTimeout(ctx, warmUp)
+	defer cancel()
+	for {
+		if now, err := regionsync.Outdated(ctx, s.Tier.Region()); err == nil {
+			outdated = now
+		}
+		if !outdated || retry.Sleep(ctx, 100*time.Millisecond) != nil {
+			return outdated
+		}
+	}
+}
+
+func (s *Stack) close(ctx context.Context) error {
+	return errors.Join(s.Workers.Close(ctx, s.host.Log), s.Opened.Close(ctx, s.host.Log))
+}
+
+// Ready returns nil if all backends are up and counts are fresh.
+func (s *Stack) Ready(ctx context.Context) error {
+	t := s.Tier
+	for _, b := range t.Backends {
+		if !b.Up() {
+			return b.Err()
+		}
+	}
+	if t.Stores.Cache != nil {
+		if err := t.Stores.Cache.Ping(ctx); err != nil {
+			return err
+		}
+	}
+	if t.Stores.Log != nil {
+		if err := t.Stores.Log.Ping(ctx); err != nil {
+			return err
+		}
+	}
+	if t.Held != nil && t.Held() == 0 {
+		return errors.New("it has no instance id yet")
+	}
+	// Use a new item id each time, so that the count cannot come from a cache.
+	count := t.Service.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: likes.ItemID(time.Now().UnixMicro())}}, nil)[0]
+	if count.Err == nil && count.Source == likes.FromStale {
+		return errors.New("its counts are behind the log")
+	}
+	return count.Err
+}

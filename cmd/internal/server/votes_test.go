@@ -1,0 +1,69 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/cmd/internal/service"
+	"likectl/pkg/ids"
+	"likectl/pkg/jobs/backup"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// tornRegisters read one counter before a change and the others after it.
+type tornRegisters struct {
+	store.Registers
+	early  likes.Counter
+	change func()
+}
+
+func (r tornRegisters) Scan(ctx context.Context, _ []byte, limit int) ([]store.SlotEdge, []byte, error) {
+	before, _, err1 := r.Registers.Scan(ctx, nil, limit)
+	r.change()
+	after, _, err2 := r.Registers.Scan(ctx, nil, limit)
+	return append(slices.DeleteFunc(before, func(e store.SlotEdge) bool { return e.Counter != r.early }),
+		slices.DeleteFunc(after, func(e store.SlotEdge) bool { return e.Counter == r.early })...), nil, errors.Join(err1, err2)
+}
+
+func TestABackupOfTier4KeepsOneVoteOfASwitch(t *testing.T) {
+	settings := map[string]any{"counters": map[string]any{
+		"up": map[string]any{"id": 10, "kind": "set", "group": "vote"}, "down": map[string]any{"id": 11, "kind": "set", "group": "vote"},
+	}}
+	ctx, s := t.Context(), serveText(t, "4", settings)[0]
+	tier := s.tier()
+	vote := func(user, item, counter string) {
+		caller{t, s, user}.write("POST", "/v1/like", post(item, `"counter":"`+counter+`"`))
+	}
+	vote("ann", "both", "up")
+	vote("ann", "neither", "down")
+	source := tier.BackupSource(ctx, false)
+	source.Registers = tornRegisters{source.Registers, likes.ConfiguredCounter(10, false), func() {
+		vote("ann", "both", "down")
+		vote("ann", "neither", "up")
+		vote("gone", "neither", "up")
+		eraseUser(t, tier.Erasures, likes.UserID(caller{t, s, ""}.key(ids.Users, "gone")))
+		require.NoError(t, tier.Barrier(ctx))
+	}}
+	var file bytes.Buffer
+	require.NoError(t, source.Write(ctx, &file))
+
+	sum, err := backup.Check(bytes.NewReader(file.Bytes()), new(backup.Progress))
+	require.NoError(t, err)
+	data := t.TempDir()
+	empty, err := service.OpenTier(ctx, byFolder(data), service.Options{Create: true, Restore: true, KeepBacklog: true})
+	require.NoError(t, err)
+	target, err := empty.RestoreTarget(ctx)
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(target.Restore(ctx, &file, sum, new(backup.Progress)), empty.Close(ctx)))
+	settings["data"] = data
+	restored := caller{t, serveText(t, "1", settings)[0], ""}
+	for item, want := range map[string]string{"both": `{"up":0,"down":1}`, "neither": `{"up":1,"down":0}`} {
+		require.Contains(t, restored.call("GET", "/v1/count?item_type=post&counter_types=up,down&item_id="+item, ""), want)
+	}
+}

@@ -1,0 +1,44 @@
+package service
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/migrate"
+	"likectl/migrate/tiermove"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// After a cutover, the feed and the top lists run on the target, which may lack a like that the source has reported.
+func TestTheFeedReadsTheCountsOfTheTierThatItFollows(t *testing.T) {
+	for from, to := range map[int]int{3: 4, 4: 3} {
+		ctx := t.Context()
+		cfg, err := config.Load("", map[string]any{"data": t.TempDir(), "tier": from, "embedded": true, "kafka.partitions": 2, "kafka.stripes": 2, "kafka.timeout": "30s"})
+		require.NoError(t, err)
+		started := func(tier *Tier, err error) *Tier {
+			require.NoError(t, err)
+			t.Cleanup(func() { require.NoError(t, tier.Close(context.WithoutCancel(ctx))) })
+			_, err = tier.StartProbes(ctx, tier.log)
+			require.NoError(t, err)
+			return tier
+		}
+		source := started(OpenTier(ctx, cfg, Options{Serve: true}))
+		edge := likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}
+		require.NoError(t, source.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 0)}})[0].Err)
+		require.NoError(t, source.Barrier(ctx))
+
+		cfg.Tier, cfg.Kafka.Topic = to, "target"
+		side := tiermove.SideOf(cfg)
+		side.Generation = 1
+		source.SetMigration(&migrate.Record{Version: 1, Route: []migrate.Side{source.Side, side}, Step: migrate.Switched})
+		target := started(source.OpenSide(ctx, cfg, side, Options{Serve: true}))
+		counts, err := target.NewFeed().Counts(ctx, []store.Key{store.KeyOf(edge)})
+		require.NoError(t, err)
+		require.Equal(t, []int64{1}, counts, "from tier %d", from)
+	}
+}

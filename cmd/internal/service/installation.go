@@ -1,0 +1,217 @@
+// Package service opens the stores and the tier of a service, for a command or a server. It follows the settings
+// that are recorded in the store: the tier, the regions, the counters, and whether ids are text.
+//
+// A command can work through a server's admin API or directly on the stores. Either way, it can wait until all
+// acknowledged writes have been applied.
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"likectl/migrate"
+	"likectl/migrate/tiermove"
+	"likectl/pkg/base/usageerr"
+	"likectl/pkg/changes"
+	"likectl/pkg/config"
+	"likectl/pkg/ids"
+	"likectl/pkg/jobs/erase"
+	"likectl/pkg/jobs/itemmerge"
+	"likectl/pkg/jobs/moderation"
+	"likectl/pkg/jobs/reconcile"
+	"likectl/pkg/likes"
+	"likectl/pkg/serving/hot"
+	"likectl/pkg/serving/writerules"
+	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/sqlstore/tables"
+)
+
+// Target names the service that a command works on.
+type Target struct {
+	Config config.Config
+	// Admin is the URL of a running server's admin listener. If it is empty, the command opens the stores itself.
+	Admin string
+}
+
+// Installation is an open [Target].
+type Installation struct {
+	Access
+	store.Walker
+	// Registry manages erasures. To use it, open the installation with [Options.Erase].
+	erase.Registry
+	// Name briefly describes the store or server.
+	Name  string
+	Types likes.ItemTypes
+	IDs   ids.Codec
+	// Shards is nil for stores below tier 4.
+	Shards hot.Shards
+	// Migrate carries out a migration request. To use it, open the installation with [Options.Migrate].
+	Migrate func(context.Context, migrate.Request) (migrate.Status, error)
+	Close   func(context.Context) error
+	// CatalogPage is [Tier.CatalogPage].
+	CatalogPage func(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error)
+	// SelectChanges is ReadChanges with a filter.
+	SelectChanges func(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error)
+	Moderator     moderation.Moderator
+	// Tier is nil if the command works through a server.
+	Tier *Tier
+}
+
+// Access is implemented by both [adminapi.Client] and [Tier]. See [Tier] for the documentation of the methods.
+type Access interface {
+	store.CatalogWriter
+	store.Transfer
+	store.Inspector
+	Barrier(context.Context) error
+	Apply(context.Context, []likes.Mutation) []likes.Result
+	Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error)
+	MergeItems(context.Context, itemmerge.Request) ([]itemmerge.Moved, error)
+	ReadChanges(ctx context.Context, cursor string) (changes.Page, error)
+	Backup(ctx context.Context, noWait bool) (io.ReadCloser, error)
+}
+
+// Open connects to the admin listener if at.Admin is set. Otherwise it opens the stores.
+func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
+	if at.Admin != "" && o.Replica {
+		return nil, usageerr.Errorf("--replica reads the databases directly, not through a server; give the service's configuration with -c, and no --admin")
+	}
+	if at.Admin != "" {
+		return at.connect(ctx)
+	}
+
+	if o.Erase && at.Config.Postgres.DSN == "" { // check first, because opening the folder creates a secret
+		if err := datadir.RequireSameSecret(at.Config.Data); err != nil {
+			return nil, err
+		}
+	}
+	o.foldersTier = o.Migrate
+	t, err := OpenTier(ctx, at.Config, o)
+	if errors.As(err, new(*datadir.LockedError)) { // a server that is starting, or of an earlier release
+		return nil, fmt.Errorf("%w; if that is a server, name it with --admin URL", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	in := &Installation{Access: t, Walker: t.Walker, Name: t.Backend, Types: t.Types(), IDs: t.Codec, Shards: t.Shards, Close: t.Close, Tier: t}
+	in.CatalogPage = t.CatalogPage
+	in.SelectChanges = t.settleAndSelect
+	in.Moderator = t.Moderator()
+	if o.Migrate {
+		if t.onSQLite() { // a migration starts its own substitutes, on other ports
+			in.Name = t.StoreName()
+		}
+		control := tiermove.Control(t.MigrationConfig(at.Config), t.Registry(), t.AsSide())
+		in.Migrate = tiermove.ThroughServer(at.Config, control).Do
+	}
+
+	// Check and add what the options ask for. The first error closes the tier.
+	if o.Erase {
+		err = t.RequireSecret(ctx)
+	}
+	if err == nil && !o.AnyIDs {
+		err = t.CheckIDs(ctx, false)
+	}
+	if err == nil && o.Replica {
+		err = in.readReplicas(ctx)
+	}
+	if err == nil && o.Erase {
+		t.offline.Push("erased users in the change feed", t.NewFeed().Settle)
+		in.Registry, err = t.Receipts(t.Config)
+	}
+	_, err = t.OrClose(ctx, err)
+	return in, err
+}
+
+func (at Target) connect(ctx context.Context) (*Installation, error) {
+	c, err := AdminClient(at.Config, at.Admin)
+	if err != nil {
+		return nil, err
+	}
+	in := &Installation{Access: c, Walker: c, Registry: c, Shards: c, Close: func(context.Context) error { c.Close(); return nil }}
+	in.CatalogPage, in.SelectChanges, in.Moderator = c.CatalogPage, c.SelectChanges, c
+	in.Migrate = func(ctx context.Context, q migrate.Request) (s migrate.Status, err error) {
+		err = c.Migrate(ctx, q, &s)
+		return s, err
+	}
+	if in.Types, err = c.ItemTypes(ctx); err == nil {
+		in.IDs, err = c.IDs(ctx)
+	}
+	if err == nil {
+		in.Name, err = c.Describe(ctx)
+	}
+	if err != nil {
+		c.Close()
+	}
+	return in, err
+}
+
+// With opens the installation, calls do, and closes it.
+func (at Target) With(ctx context.Context, o Options, do func(*Installation) error) error {
+	in, err := at.Open(ctx, o)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(in), in.Close(context.WithoutCancel(ctx)))
+}
+
+// Description has the settings that are needed to parse a command's input.
+type Description struct {
+	Types  likes.ItemTypes
+	Text   ids.Text
+	Groups writerules.Groups
+}
+
+// Describe returns the service's description. It neither creates nor locks a store.
+func (at Target) Describe(ctx context.Context) (d Description, err error) {
+	if at.Admin != "" {
+		return at.describeServer(ctx)
+	}
+	cfg := peekProfile(ctx, at.Config).Complete(at.Config)
+	d.Text = at.Config.IDs.Text()
+	d.Groups = writerules.NewGroups(cfg.Counters.Recorded().Groups())
+	d.Types, err = cfg.ItemTypes()
+	return d, err
+}
+
+func (at Target) describeServer(ctx context.Context) (d Description, err error) {
+	c, err := AdminClient(at.Config, at.Admin)
+	if err != nil {
+		return d, err
+	}
+	defer c.Close()
+
+	if d.Types, err = c.ItemTypes(ctx); err != nil {
+		return d, err
+	}
+	codec, err := c.IDs(ctx)
+	if err != nil {
+		return d, err
+	}
+	d.Text = codec.Text
+	d.Groups, err = c.Groups(ctx)
+	return d, err
+}
+
+// CheckUser checks the form of a user's id before any store is opened.
+func (at Target) CheckUser(text string) error {
+	if _, err := ids.ParseInteger(ids.Users, text); at.Admin == "" && !at.Config.IDs.Text().Users {
+		return err
+	}
+	return ids.Check(text)
+}
+
+// Item returns the item that is written as TYPE:ID.
+func (in *Installation) Item(ctx context.Context, mode ids.Mode, text string) (likes.Item, error) {
+	name, id, _ := strings.Cut(text, ":")
+	t, known := in.Types.Type(name)
+	if !known || id == "" {
+		return likes.Item{}, usageerr.Errorf("%q is not an item: want TYPE:ID with one of the types %s", text, strings.Join(in.Types.Names(), ", "))
+	}
+	key, err := Key[likes.ItemID](ctx, in.IDs, ids.Items, mode, id)
+	return likes.Item{Type: t, ID: key}, err
+}

@@ -1,0 +1,206 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"likectl/cmd/internal/service/backends"
+	"likectl/migrate"
+	"likectl/migrate/tiermove"
+	"likectl/pkg/base/usageerr"
+	"likectl/pkg/config"
+	"likectl/pkg/jobs/reconcile/fromlog"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/kafka"
+	kafkastandin "likectl/pkg/store/kafka/standin"
+	"likectl/pkg/store/postgres"
+)
+
+// logConfig returns the log's configuration. If no brokers are configured, it starts the in-process substitute for Kafka.
+func (t *Tier) logConfig(ctx context.Context) (kafka.Config, error) {
+	c := t.Config.Kafka.Store()
+	c.Create, c.Logger = true, t.log
+	if len(c.Addrs) > 0 {
+		c.Identity = t.Identity
+		return c, nil
+	}
+	t.local.logMu.Lock()
+	defer t.local.logMu.Unlock()
+	if t.local.kafka == "" {
+		broker, err := kafkastandin.Start(ctx, filepath.Join(t.Config.Data, logFolder))
+		if err != nil {
+			return c, err
+		}
+		t.local.opened.Push("kafka stand-in", func(context.Context) error { broker.Close(); return nil })
+		t.local.kafka = broker.Addr()
+	}
+	c.Addrs, c.Replication, c.MinISR = []string{t.local.kafka}, 1, 1
+	return c, nil
+}
+
+// logFolder is the Kafka substitute's folder within the data folder.
+const logFolder = "kafka"
+
+// OpenLogs opens the log and the dead-letter topic. It creates neither, so that a misspelled topic is
+// an error and not an empty result.
+func OpenLogs(ctx context.Context, cfg config.Config) (_, _ store.Log, closeBoth func(context.Context) error, err error) {
+	c := cfg.Kafka.Store()
+	main, err := kafka.Open(ctx, c)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	c.Topic = cfg.Kafka.DeadLetterTopic
+	if found, err := kafka.Inspect(ctx, c); err == nil && !found.Missing {
+		c.Partitions = found.Partitions // the dead letters may be those of a closed topic with fewer partitions
+	}
+	dead, err := kafka.Open(ctx, c)
+	if err != nil {
+		return nil, nil, nil, errors.Join(err, main.Close())
+	}
+	return main, dead, func(context.Context) error { return errors.Join(main.Close(), dead.Close()) }, nil
+}
+
+// CheckAppend fails if aggregators might never read what a command appends to the configured topic, or if another store's
+// would, or if the dead letters are another store's. It cannot tell, and returns nil, if no database is configured.
+func CheckAppend(ctx context.Context, cfg config.Config) error {
+	if cfg.Postgres.DSN == "" {
+		return nil
+	}
+
+	c := cfg.Postgres.Store(cfg.Postgres.DSNs()[0])
+	c.Passive, c.AllowUnsafe, c.SchemaUp = true, true, backends.SchemaUp(cfg)
+	db, err := postgres.Open(ctx, c)
+	if err != nil {
+		return Unreached(cfg, err)
+	}
+	defer func() { _ = db.Close() }() // read-only, so a close error loses nothing
+
+	// The topic must stay in use.
+	r, err := migrate.Load(ctx, db)
+	if err != nil {
+		return err
+	}
+	if r.Active() {
+		return usageerr.Errorf("a migration is under way, and may close topic %s; nothing was changed; finish it or roll it back first", cfg.Kafka.Topic)
+	}
+	if err := refuseRetired(&r, cfg.Kafka.Topic); err != nil {
+		return err
+	}
+
+	// Both topics must belong to this store.
+	id, err := datadir.Identity(ctx, db.Tables())
+	if err != nil {
+		return err
+	}
+	user, err := backends.ReadTopicUser(ctx, db, id, cfg.Kafka.Topic)
+	if err != nil {
+		return err
+	}
+	if err := user.Check(ctx, cfg.Kafka.Store()); err != nil {
+		return err
+	}
+	return user.CheckDeadLetters(ctx, cfg.Kafka)
+}
+
+// refuseRetired fails if a migration has closed the topic.
+func refuseRetired(r *migrate.Record, topic string) error {
+	if slices.Contains(r.Retired, topic) {
+		return usageerr.Errorf("a migration has closed topic %s; nothing was changed; give the configuration that the service runs with now", topic)
+	}
+	return nil
+}
+
+// openLog opens the log, and makes its topic if that is missing.
+func (t *Tier) openLog(ctx context.Context) (err error) {
+	t.kafka, err = t.logConfig(ctx)
+	if err != nil {
+		return err
+	}
+	user, err := t.topicUser(ctx)
+	if err != nil {
+		return err
+	}
+	c := t.kafka
+	if !t.options.anyWriter {
+		c.Admit = user.Admit
+	}
+	t.Stores.Log, err = t.opener().Topic(ctx, c)
+	return err
+}
+
+// logEnds returns the end offsets of the log in the data folder.
+func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, error) {
+	dir := filepath.Join(l.dir.Path(), logFolder)
+	l.logMu.Lock()
+	defer l.logMu.Unlock()
+	c := config.Default().Kafka.Store() // use the defaults, because the in-process Kafka takes no credentials
+	c.Addrs = []string{l.kafka}
+	c.Topic = topic
+	if l.kafka == "" {
+		broker, err := kafkastandin.Start(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		defer broker.Close()
+		c.Addrs = []string{broker.Addr()}
+	}
+	return tiermove.TopicEnds(ctx, c)
+}
+
+// WithLog returns the databases with their log, for comparing the two. It creates no topic.
+func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
+	c, err := t.logConfig(ctx)
+	if err != nil {
+		return s, err
+	}
+	c.Create = false
+	if t.options.ClosedTopic != "" {
+		closed := backends.ClosedTopic{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
+		if c, err = closed.Log(ctx, c); err != nil {
+			return s, err
+		}
+	} else if err := backends.RefuseLostTopics(ctx, t.Config, t.shared); err != nil {
+		return s, err
+	}
+
+	log, err := kafka.Open(ctx, c)
+	if err != nil {
+		return s, usageerr.Mark(err)
+	}
+	t.opened.Push("log "+c.Topic, func(context.Context) error { return log.Close() })
+	if t.Stores.Log == nil { // otherwise the backend's name already includes the log
+		t.Backend = fmt.Sprintf("%v, %s", log, t.Backend)
+	}
+
+	s = t.Ledgers
+	s.Log, s.Topic = log, c.Topic
+	s.Closed = t.options.ClosedTopic != ""
+	if s.IDs, err = t.lostIDs(ctx); err != nil {
+		return s, err
+	}
+	if f := t.Stores.Follow; f != nil {
+		version := f.Map().Version
+		s.Moved = func() error {
+			if f.Map().Version == version {
+				return nil
+			}
+			return likes.Errorf(likes.ErrUnavailable, "slots moved to another database during this run, so missing rows may be there; nothing more is changed; run it again")
+		}
+	}
+	return s, nil
+}
+
+// BindTopic binds restored databases to the configured topic, and returns their number. All of [Options.ClosedTopic] must
+// have been applied. It can be repeated.
+func (t *Tier) BindTopic(ctx context.Context) (int, error) {
+	if t.onSQLite() { // it is not bound to a topic
+		return 0, nil
+	}
+	closed := backends.ClosedTopic{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
+	return closed.Bind(ctx)
+}

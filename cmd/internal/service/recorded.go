@@ -1,0 +1,222 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+
+	"likectl/migrate"
+	"likectl/migrate/tiermove"
+	"likectl/pkg/base/usageerr"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	stored "likectl/pkg/store/sqlstore/profile"
+	"likectl/pkg/store/sqlstore/tables"
+)
+
+// An API server runs with its own rules and records them, but must state every setting that the store has recorded.
+// Commands and workers run with the recorded rules.
+
+// ErrRulesChanged means that a server must reopen its tier, because the store has other rules than it runs with.
+var ErrRulesChanged = errors.New("the store has other rules than this instance has started with")
+
+// ruleSource says where a tier's rules have come from.
+type ruleSource struct {
+	own          config.Config // the configuration that the process was given
+	following    bool          // set for a worker that runs with the store's rules, and so registers nothing
+	rulesGuessed bool          // the database was down at the start
+}
+
+// recorded is a store's profile, and the names of all counters that the store has ever had.
+type recorded struct {
+	stored.Profile
+	known likes.CounterNames
+}
+
+func readRecorded(ctx context.Context, db tables.Store) (rec recorded, err error) {
+	if rec.Profile, err = stored.Read(ctx, db); err != nil {
+		return rec, err
+	}
+	rec.known, err = tables.CounterNames(ctx, db)
+	return rec, err
+}
+
+// forCommand returns cfg with the recorded rules. Its own file can only add or rename counters.
+func (rec recorded) forCommand(cfg config.Config) config.Config {
+	if !rec.HasRules() {
+		return cfg
+	}
+	rules := cfg.Rules()
+	rules.Counters = rec.Counters.WithNew(rules.Counters, rec.known)
+	if rec.HasPolicy() {
+		rules.Policy = rec.Policy
+	}
+	return cfg.WithRules(rules)
+}
+
+// forWorker is like forCommand. But a worker runs on while the API servers change, so it also takes the recorded names
+// of counters, kinds of ids and retention of changes.
+func (rec recorded) forWorker(cfg config.Config) config.Config {
+	if !rec.HasRules() {
+		return cfg
+	}
+	rules := rec.forCommand(cfg).Rules()
+	maps.DeleteFunc(rules.Counters, func(_ string, c stored.Counter) bool { return rec.known[c.Stored()] != "" })
+	rules.IDs = rec.IDs
+	rules.Counters = rec.Counters.Or(rules.Counters)
+	rules.Features.ChangeRetention = rec.Features.Retention()
+	return cfg.WithRules(rules)
+}
+
+// withItemTypes gives cfg the recorded item types, unless own has some. A migration's target often lacks them.
+func (rec recorded) withItemTypes(own, cfg config.Config) config.Config {
+	hasTypes := rec.Features != nil && len(rec.Features.ItemTypes) > 0
+	if hasTypes && !own.States("items.types") {
+		cfg.Items.Types = rec.Features.ItemTypes
+	}
+	return cfg
+}
+
+// forServer returns the rules of a server that was given own. A migration may have replaced own by cfg.
+func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config.Config, error) {
+	if r.Exists() && !r.Committed() && cfg.File() != own.File() {
+		cfg = tiermove.WithSourceRules(cfg, own, r)
+	}
+	if !own.Has(config.RoleAPI) {
+		return rec.forWorker(rec.withItemTypes(own, cfg)), nil
+	}
+	return cfg, cfg.RequireRecorded(rec.Rules(), "the store")
+}
+
+// followRules gives the tier the rules that its process must run with.
+func (t *Tier) followRules(ctx context.Context) error {
+	t.rulesGuessed = !t.Stores.Answered()
+	rec, err := t.lastRecorded(ctx)
+	switch {
+	case err != nil:
+	case t.options.Restore:
+		t.Base = t.Config
+	case t.isServer():
+		t.Base, err = rec.forServer(t.own, t.Config, &t.Record)
+	default:
+		t.Base = rec.forCommand(rec.withItemTypes(t.own, t.Config))
+	}
+	if err != nil {
+		return err
+	}
+	t.following = t.isServer() && !t.isAPIServer() && (rec.HasRules() || t.rulesGuessed)
+	t.Config = t.Base
+	if t.Record.Active() && t.Record.IsDestination(t.Side) {
+		t.Config, err = tiermove.WithTargetRules(t.Base, &t.Record, t.isAPIServer())
+	}
+	if t.Record.Committed() {
+		t.Base = t.Config
+	}
+	return usageerr.Mark(err)
+}
+
+// isServer reports whether `likectl serve` has opened the tier. Commands can run a tier too, but register nothing then.
+func (t *Tier) isServer() bool { return t.options.Serve && t.options.Register }
+
+func (t *Tier) isAPIServer() bool { return t.isServer() && t.own.Has(config.RoleAPI) }
+
+func rulesHintIn(data string) string { return filepath.Join(data, "rules.last.json") }
+
+// SaveHints copies a migration's record and the rules to the data folder, for a start while the database is down.
+func (t *Tier) SaveHints(r *migrate.Record) {
+	save := func(path string, value any) {
+		text, _ := json.Marshal(value)      // plain data
+		_ = os.WriteFile(path, text, 0o600) // at tier 1, the data folder may be read-only
+	}
+	save(rulesHintIn(t.Config.Data), t.Base.Rules())
+	save(HintIn(t.Config.Data), r)
+}
+
+// lastRecorded reads the recorded rules, or the data folder's copy if the database is down.
+func (t *Tier) lastRecorded(ctx context.Context) (rec recorded, _ error) {
+	if t.Stores.Answered() {
+		return readRecorded(ctx, t.Tables()[0])
+	}
+	var rules stored.Rules
+	text, _ := os.ReadFile(rulesHintIn(t.Config.Data)) // without it, the configuration decides until the database is back
+	if err := json.Unmarshal(text, &rules); err == nil {
+		rec.SetRules(rules)
+	}
+	return rec, nil
+}
+
+// RulesMayChange reports whether a server has to call [Tier.CheckRules].
+func (t *Tier) RulesMayChange() bool {
+	followsOthers := !t.onSQLite() && !t.Config.Has(config.RoleAPI)
+	return t.rulesGuessed || followsOthers
+}
+
+// CheckRules returns [ErrRulesChanged] if the server would now be refused, or start with other rules than the tier has.
+func (t *Tier) CheckRules(ctx context.Context) error {
+	r, err := migrate.Load(ctx, t.Registry())
+	if err != nil {
+		return err
+	}
+	rec, err := readRecorded(ctx, t.Tables()[0])
+	if err != nil {
+		return err
+	}
+	next, err := rec.forServer(t.own, t.Base, &r)
+	if err != nil {
+		return errors.Join(ErrRulesChanged, err)
+	}
+	if t.own.Has(config.RoleAPI) {
+		return nil
+	}
+
+	have := t.Config
+	if r.Active() { // the instance follows the migration without reopening
+		added := tiermove.AddedPolicy(&r)
+		have = have.WithPolicy(have.Policy().Or(added))
+		next = next.WithPolicy(next.Policy().Or(added))
+	}
+	want := next.Rules()
+	want.Policy.Authorizer = have.Policy().Authorizer // a worker never calls it
+	differs := len(want.Differences(have.Rules())) > 0 || next.Changes.Retention != have.Changes.Retention
+	if differs || !maps.Equal(next.Items.Types, have.Items.Types) {
+		return ErrRulesChanged
+	}
+	return nil
+}
+
+// reportRules logs the settings of a command or a worker that the store's rules have replaced.
+func (t *Tier) reportRules() {
+	keys := t.own.Rules().Overridden(t.Config.Rules())
+	if len(keys) > 0 && !t.isAPIServer() {
+		t.log.Warn("the configuration differs from the store's rules, which apply instead; to change them, start an API server with it", "keys", keys)
+	}
+}
+
+// RecordServer records the settings of a server that has started, and warns if they lift a recorded restriction. A worker
+// records only what the store lacks.
+func (t *Tier) RecordServer(ctx context.Context) error {
+	if t.rulesGuessed {
+		if err := t.CheckRules(ctx); err != nil {
+			return err
+		}
+	}
+	if !t.Config.Has(config.RoleAPI) {
+		p, err := stored.Read(ctx, t.Tables()[0])
+		if err != nil || p.Tier != 0 {
+			return err
+		}
+		return t.RecordProfile(ctx)
+	}
+	defer t.local.setsRules.Store(true)
+	earlier, err := t.ReplaceRules(ctx, t.Base.Rules())
+	if err == nil && !t.onSQLite() {
+		err = t.Tables()[0].SetNote(ctx, rulesWriterNote, digestOf(t.Base.Rules()))
+	}
+	if keys := t.Base.Lifts(earlier); len(keys) > 0 {
+		t.log.Warn("this configuration turns off or loosens settings that the store had", "keys", keys)
+	}
+	return err
+}

@@ -1,0 +1,68 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"likectl/cmd/internal/service/backends"
+	"likectl/pkg/config"
+	"likectl/pkg/store/redis/standin"
+)
+
+// substituteTimeout replaces the default timeout for the substitute, which is never down but shares a busy machine's cores.
+const substituteTimeout = 2 * time.Second
+
+func redisTimeout(cfg config.Config) time.Duration {
+	substituted := cfg.Needs().Cache && len(cfg.Redis.Addrs) == 0
+	if substituted && cfg.Redis.Timeout == config.Default().Redis.Timeout {
+		return substituteTimeout
+	}
+	return cfg.Redis.Timeout
+}
+
+func (t *Tier) openCache(ctx context.Context) (err error) {
+	if len(t.Config.Redis.Addrs) == 0 {
+		err = t.local.startRedis(ctx)
+	} else if t.options.Serve {
+		err = t.local.outdateCache(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	use := backends.RedisUse{Side: t.Side, Identity: t.Identity, First: t.shared}
+	t.Stores.Cache, err = t.opener().Cache(ctx, use, t.local.redis)
+	if err != nil {
+		return err
+	}
+	t.Stores.Filters, err = t.opener().Filters(ctx, use)
+	return err
+}
+
+// startRedis starts the in-process substitute for Redis, unless it is running.
+func (l *local) startRedis(ctx context.Context) error {
+	if l.redis != "" {
+		return nil
+	}
+	server, err := standin.Start(ctx)
+	if err != nil {
+		return err
+	}
+	l.opened.Push("redis stand-in", func(context.Context) error { server.Close(); return nil })
+	l.redis = server.Addr()
+	return nil
+}
+
+// outdateCache raises the epoch of an embedded database when its server starts. A real Redis outlives the process, and the
+// data folder may have been restored or repaired meanwhile.
+func (l *local) outdateCache(ctx context.Context) error {
+	if l.db == nil || l.outdated {
+		return nil
+	}
+	db := l.db.Tables()
+	key, err := db.HashKey(ctx)
+	if err == nil {
+		err = db.Adopt(ctx, key)
+	}
+	l.outdated = err == nil
+	return err
+}

@@ -1,0 +1,63 @@
+package service
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"likectl/cmd/internal/service/backends"
+	"likectl/pkg/base/progress"
+	"likectl/pkg/base/progress/forecast"
+	"likectl/pkg/config"
+	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/kafka"
+)
+
+// logRetention returns how long the log keeps a record at least, or a negative time if there is no limit. It asks the
+// brokers, because kafka.retention applies only when a topic is created.
+func logRetention(ctx context.Context, cfg config.Config) time.Duration {
+	if len(cfg.Kafka.Addrs) == 0 {
+		return cfg.Kafka.Retention
+	}
+	topic, err := kafka.Inspect(ctx, cfg.Kafka.Store())
+	if err != nil || topic.Missing || topic.Retention == 0 {
+		return cfg.Kafka.Retention
+	}
+	return topic.Retention
+}
+
+// backupLimit returns the time within which a backup must finish. A receipt promises that no backup has its user after
+// erase.backup_retention. From tier 4 on, a backup also needs the votes that are logged while it runs.
+func (t *Tier) backupLimit(ctx context.Context) forecast.Limit {
+	limit := forecast.Limit{
+		Time: t.Config.Erase.BackupRetention, Name: "erase.backup_retention",
+		Advice: "back up with the databases' own tools instead (docs/backup.md), or raise that retention",
+	}
+	if t.Stores.Registers == nil || len(t.Rules().Groups) == 0 {
+		return limit
+	}
+	if kept := logRetention(ctx, t.Config); kept > 0 && kept < limit.Time {
+		limit.Time, limit.Name = kept, "the log's retention"
+	}
+	return limit
+}
+
+// IndexByTime fills Cassandra's table of likers by time unless it is complete, and shows the progress on out. Likes wait in
+// the log meanwhile, so the fill gets half of the log's retention. The rest is for starting the aggregators and catching up.
+func IndexByTime(ctx context.Context, cfg config.Config, out io.Writer) (made bool, err error) {
+	c, err := cfg.CassandraStore()
+	if err != nil {
+		return false, err
+	}
+	scan := &forecast.Scan{Limit: forecast.Limit{
+		Time: logRetention(ctx, cfg) / 2, Name: "half of the log's retention",
+		Advice: "no like is lost yet; raise the topic's retention.ms and run `" + backends.SchemaUp(cfg) + "` again, " +
+			"or drop the table item_latest and start the aggregators without lists.latest_likers",
+	}}
+	bar := progress.Start(out, "likes indexed by time", func() (s progress.Sample) {
+		s.Done, s.Total = scan.Rows()
+		return s
+	})
+	defer bar.Stop()
+	return cassandra.IndexByTime(ctx, c, scan)
+}

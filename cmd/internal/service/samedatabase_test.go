@@ -1,0 +1,42 @@
+package service
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/migrate"
+	"likectl/migrate/tiermove"
+	"likectl/pkg/config"
+	containers "likectl/testcontainers"
+	"likectl/tiers"
+)
+
+func TestACopysRollbackKeepsTheOriginalsKeyspace(t *testing.T) {
+	ctx := t.Context()
+	original := newDatabase(t)
+	copied := containers.SharedPostgres(t).CopyDatabase(t, original.Reveal())
+	edgeStore := hangingUp(t)
+	target := migrate.Side{Tier: 4, Topic: "target", File: filepath.Join(t.TempDir(), "tier4.yaml")}
+	const file = "tier: 4\npostgres: {dsn: %q}\ncassandra: {addrs: [%q]}\n"
+	require.NoError(t, os.WriteFile(target.File, fmt.Appendf(nil, file, original.Reveal(), edgeStore), 0o600))
+
+	rollBackIn := func(dsn config.Secret) error {
+		cfg := config.Default()
+		cfg.Tier = 3
+		cfg.Postgres.DSN = dsn
+		tier, err := OpenStores(ctx, cfg, tiermove.Databases, nil)
+		require.NoError(t, err)
+		defer func() { require.NoError(t, tier.Close(ctx)) }()
+		tier.Tier = new(tiers.Tier) // the last step needs only the stores
+		record := &migrate.Record{Route: []migrate.Side{tier.Side, target}, Step: migrate.Aborting}
+		return tier.AsSide().Move(cfg, record, nil).Retire(ctx, nil, migrate.Target)
+	}
+	require.ErrorContains(t, rollBackIn(newDatabase(t)), "names another database")
+	require.ErrorContains(t, rollBackIn(original+"&connect_timeout=60"), edgeStore, "the original goes on to Cassandra, under any DSN")
+	t.Setenv("LIKECTL_POSTGRES_DSN", copied)
+	require.ErrorContains(t, rollBackIn(config.Secret(copied)), "names another database")
+}
