@@ -3,7 +3,7 @@
 #   affected.sh COMMIT
 # The line `product` means that the checks of the binary from outside can be affected too: manual, OpenAPI, browser.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 files=$(git diff --name-only --no-renames --merge-base "${1:?name a commit}" -- && git ls-files -o --exclude-standard)
 graph=$(go list -test -f '{{.ImportPath}} {{join .Deps " "}} ' ./... | sed -E 's/ \[[^]]*\]//g')
 

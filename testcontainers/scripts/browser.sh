@@ -6,7 +6,7 @@
 #   browser.sh check            the linter, the type checker, and that the built files match their sources
 #   browser.sh test [FILTER]    the tests of testcontainers/e2e/browser in Chromium, against bin/likectl
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 export PATH=$PWD/node_modules/.bin:$PATH
 
 bundle() { esbuild --bundle --minify --target=es2022 --legal-comments=eof --log-level=warning "$1"; }

@@ -5,7 +5,7 @@
 # Only the names of the images and of the project, and the port, differ from what a user runs.
 set -euo pipefail
 binary=${1:+$(realpath "$1")}
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 compose=$(testcontainers/scripts/tools.sh docker-compose)
 image=likectl/test work=$(mktemp -d) watcher=
 export COMPOSE_PROJECT_NAME=likectl-climb-$$ COMPOSE_PROGRESS=quiet

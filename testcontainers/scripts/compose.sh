@@ -3,7 +3,7 @@
 #   compose.sh [STEP...]     default: build alone 2 3 4 5
 # Only the names of the images and of the project differ from the shipped files, so that a user's own stay untouched.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 [ $# -gt 0 ] || set -- build alone 2 3 4 5
 compose=$(testcontainers/scripts/tools.sh docker-compose)
 image=likectl/test work=$(mktemp -d) bystander=

@@ -1,5 +1,5 @@
 # Sourced by test.sh and nightly.sh: the environment of a run, and how it calls `go test`.
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 export PATH=$PATH:/usr/sbin:/sbin
 # Without -trimpath every clone would compile the project anew.
 GOFLAGS="$(go env GOFLAGS) -trimpath '-ldflags=-s -w'"; export GOFLAGS

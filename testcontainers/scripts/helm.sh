@@ -2,7 +2,7 @@
 # Checks the Helm chart for each tier against a real Kubernetes API server that enforces the restricted pod security
 # standard, and validates the configurations that the server stores. There is no node, so no pod runs. Needs bin/likectl.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 PATH=$(dirname "$(testcontainers/scripts/tools.sh kube-apiserver)"):$PWD/bin:$PATH
 chart=$PWD/configs/deploy/helm work=$(mktemp -d)
 definitions=$PWD/testcontainers/e2e/pods/testdata/operator.yaml everything=$PWD/testcontainers/e2e/pods/testdata/everything.yaml

@@ -2,7 +2,7 @@
 # Installs the last commit as a user would, outside the checkout: with `make install` from a clone, and from the release
 # files. PLATFORMS limits `make dist`; it must include this machine's.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
 commit=$(git rev-parse HEAD)
 

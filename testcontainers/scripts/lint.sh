@@ -3,7 +3,7 @@
 # Most of the linter's time goes into packages that have not changed. Its cache names files by their full paths, which
 # the exclusions would not match in another clone, so all clones are linted in one place.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 linter=$(testcontainers/scripts/tools.sh --path golangci-lint)
 home=${XDG_CACHE_HOME:-$HOME/.cache}/likectl-lint
 mkdir -p "$home"

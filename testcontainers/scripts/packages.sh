@@ -3,7 +3,7 @@
 #   packages.sh FOLDER
 set -euo pipefail
 dist=$(realpath "$1")
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 work=$(mktemp -d) container= server=
 finish() {
   [ $? = 0 ] || [ -z "$container" ] || inside journalctl --no-pager -n 30 >&2 || docker logs "$container"

@@ -8,7 +8,7 @@
 # MARK selects the blocks after another comment. PAGE_SECONDS limits a page (600), and PAGE_LOG keeps its output.
 set -euo pipefail
 shopt -s nullglob
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 [ $# -gt 0 ] || set -- README.md docs/*.md
 export PATH=$PWD/bin:$PATH
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT

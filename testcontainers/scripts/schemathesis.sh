@@ -3,7 +3,7 @@
 # a documented status, media type, headers and body, and none is a 5xx. It runs with a user's token and with a
 # service's, and fails too when an operation never answered 2xx: then nothing of it was looked at.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 schemathesis=$(testcontainers/scripts/tools.sh schemathesis)
 # A fixed number of requests from a fixed seed; many more from a fresh one at night.
 seed=${LIKECTL_SEED:-1} phases=examples,fuzzing examples=10

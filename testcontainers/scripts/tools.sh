@@ -4,7 +4,7 @@
 #   tools.sh [TOOL...]       default: all that `make test-all` needs
 #   tools.sh --path TOOL     only prints where it would be
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 home=${LIKECTL_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/likectl-tools}
 declare -A version=([golangci-lint]=2.12.2 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian
   [prometheus]=debian [openapi-python-client]=0.29.1 [pytest]=8.4.2

@@ -59,7 +59,7 @@ type jsonSchema struct {
 
 func routesPage(t *testing.T, p *page) {
 	var api openAPI
-	require.NoError(t, json.Unmarshal([]byte(fileText(t, "../../pkg/api/httpapi/openapi.json")), &api))
+	require.NoError(t, json.Unmarshal([]byte(fileText(t, "../../../pkg/api/httpapi/openapi.json")), &api))
 	p.paragraph("# Routes")
 	p.paragraph("[The HTTP API](../api.md) explains retries, stale reads and caching. This page shows the default item types " +
 		"and counters. Your server's `/openapi.json` has your own, and also examples and response headers.")

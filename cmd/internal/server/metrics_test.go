@@ -62,7 +62,7 @@ func TestTheMetricsAreThoseOfTheReadme(t *testing.T) {
 		slices.Sort(all)
 		return all
 	}
-	readme, err := os.ReadFile("../../docs/reference/metrics.md")
+	readme, err := os.ReadFile("../../../docs/reference/metrics.md")
 	require.NoError(t, err)
 	require.Equal(t, names("(?m)^# TYPE (likectl_[a-z_]+) ", text), names("(?m)^\\| `(likectl_[a-z_]+)` \\|", string(readme)))
 	for _, line := range []string{

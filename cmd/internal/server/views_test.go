@@ -157,7 +157,7 @@ func TestViewsKeepTheirGrantsAndDependents(t *testing.T) {
 }
 
 func TestTheManualsJoinsUseIndexes(t *testing.T) {
-	page, err := os.ReadFile("../../docs/queries.md")
+	page, err := os.ReadFile("../../../docs/queries.md")
 	require.NoError(t, err)
 	queries := regexp.MustCompile("(?s)```sql\n(select.*?);").FindAllStringSubmatch(string(page), -1)
 	require.Len(t, queries, 6)

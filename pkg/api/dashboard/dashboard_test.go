@@ -168,7 +168,7 @@ func titles() (all []string) {
 }
 
 func TestGrafanaHasTheSamePanelsAndThresholds(t *testing.T) {
-	text, err := os.ReadFile("../../configs/grafana/likectl.json")
+	text, err := os.ReadFile("../../../configs/grafana/likectl.json")
 	require.NoError(t, err)
 	var grafana struct {
 		Panels []struct {

@@ -84,7 +84,7 @@ func TestTable_SaysOfEveryKindWhatIsWrittenHere(t *testing.T) {
 
 // A kind added to the domain without a row here would become a 500.
 func TestTable_KnowsEveryKindOfTheDomain(t *testing.T) {
-	file, err := parser.ParseFile(token.NewFileSet(), "../likes/errors.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "../../likes/errors.go", nil, 0)
 	require.NoError(t, err)
 	known := map[string]error{
 		"ErrInvalid": likes.ErrInvalid, "ErrNotFound": likes.ErrNotFound, "ErrErased": likes.ErrErased, "ErrOverloaded": likes.ErrOverloaded,

@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-const alerts = "../../configs/alerts/"
+const alerts = "../../../configs/alerts/"
 
 type rule struct {
 	Alert       string
@@ -34,7 +34,7 @@ func rules(t *testing.T) (all []rule) {
 
 // TestEveryMetricOfARuleExists: a rule on a nonexistent metric would never fire.
 func TestEveryMetricOfARuleExists(t *testing.T) {
-	readme, err := os.ReadFile("../../docs/reference/metrics.md")
+	readme, err := os.ReadFile("../../../docs/reference/metrics.md")
 	require.NoError(t, err)
 	var shown []string
 	for _, m := range regexp.MustCompile("(?m)^\\| `(likectl_[a-z_]+)` \\|").FindAllStringSubmatch(string(readme), -1) {

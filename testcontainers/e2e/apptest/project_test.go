@@ -90,7 +90,7 @@ func example(t *testing.T, name string) string {
 	t.Helper()
 	var manual []byte
 	for _, page := range []string{"test-your-app.md", "backend.md"} {
-		text, err := os.ReadFile("../../docs/" + page)
+		text, err := os.ReadFile("../../../docs/" + page)
 		require.NoError(t, err)
 		manual = append(manual, text...)
 	}
@@ -125,7 +125,7 @@ func TestTheClientsGainNoDependency(t *testing.T) {
 	require.NotContains(t, client, "github.com/testcontainers/testcontainers-go")
 	require.Subset(t, client, modules("likectl/pkg/likectl/likectltest"))
 
-	files, err := filepath.Glob("../../sdk/dist/*.js")
+	files, err := filepath.Glob("../../../sdk/dist/*.js")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for _, file := range files {

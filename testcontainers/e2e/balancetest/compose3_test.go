@@ -35,7 +35,7 @@ type compose struct {
 // like through the load balancer is counted, and the file's health checks and doctor pass.
 func TestTheComposeFileOfTier3(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile(filepath.Join("..", "..", "configs", "deploy", "compose.tier3.yaml"))
+	text, err := os.ReadFile(filepath.Join("..", "..", "..", "configs", "deploy", "compose.tier3.yaml"))
 	require.NoError(t, err)
 	var c compose
 	require.NoError(t, yaml.Unmarshal(text, &c))

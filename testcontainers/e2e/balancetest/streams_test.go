@@ -54,7 +54,7 @@ func TestStreamsPassBothProxies(t *testing.T) {
 	require.NoError(t, db.Close(ctx))
 	require.NoError(t, f.Up(ctx, 0))
 
-	chart, err := os.ReadFile("../../configs/deploy/helm/templates/servers.yaml")
+	chart, err := os.ReadFile("../../../configs/deploy/helm/templates/servers.yaml")
 	require.NoError(t, err)
 	probe := string(regexp.MustCompile(`/readyz[^",]*`).Find(chart))
 	require.Equal(t, http.StatusOK, answered(t, http.MethodGet, f.Servers[0].URL+probe, "", "").Status, "the chart's pods stay ready")

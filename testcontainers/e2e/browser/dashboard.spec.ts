@@ -39,7 +39,7 @@ const test = base.extend<Fixtures>({
       mkdirSync(cwd);
       writeFileSync(`${cwd}/config.yml`, JSON.stringify({ scrape_configs: [job] }));
       const flags = ["--config.file=config.yml", "--storage.tsdb.path=data", `--web.listen-address=${address}`];
-      const child = spawn(run(file("../tools.sh"), "prometheus"), flags, { cwd, stdio: "ignore" });
+      const child = spawn(run(file("../../scripts/tools.sh"), "prometheus"), flags, { cwd, stdio: "ignore" });
       stop = () => child.kill("SIGKILL");
       return async (query) => {
         const body = await (await fetch(`http://${address}/api/v1/query?${new URLSearchParams({ query })}`)).json();
@@ -244,7 +244,7 @@ test("tier 5 shows regions and shards, and answers Grafana's queries", async ({ 
   await expect(card(page, "Kafka lag")).toBeVisible();
   await page.screenshot({ path: info.outputPath("regions.png") });
 
-  const { panels } = JSON.parse(readFileSync(file("../../configs/grafana/likectl.json"), "utf8"));
+  const { panels } = JSON.parse(readFileSync(file("../../../configs/grafana/likectl.json"), "utf8"));
   // A rate needs traffic between two scrapes.
   await expect(async () => expect(await query("up")).toEqual([1])).toPass({ intervals: [250] });
   await expect(async () => {

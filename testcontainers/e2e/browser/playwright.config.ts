@@ -2,7 +2,7 @@ import { execSync } from "node:child_process";
 import { defineConfig } from "@playwright/test";
 
 export default defineConfig({
-  outputDir: "../../.cache/browser",
+  outputDir: "../../../.cache/browser",
   reporter: "list",
   workers: 1,
   // Both are limits for hangs.

@@ -29,7 +29,7 @@ clean_up() {
 
 check
 [ "$1" != --check ] || exit 0
-tools=$("$here/../tools.sh" kube-apiserver kubelet containerd prometheus)
+tools=$("$here/../../scripts/tools.sh" kube-apiserver kubelet containerd prometheus)
 for tool in $tools; do PATH=${tool%/*}:$PATH; done
 state=$(mktemp -d) groups=()
 trap clean_up EXIT

@@ -20,7 +20,7 @@ var programs = flag.String("programs", "", "folder with likectl:current and like
 
 const (
 	node  = "10.200.0.1" // Postgres and Redis listen there; see node.sh
-	chart = "../../configs/deploy/helm"
+	chart = "../../../configs/deploy/helm"
 	hang  = 3 * time.Minute
 )
 

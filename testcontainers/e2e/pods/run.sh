@@ -2,7 +2,7 @@
 # The nightly shard `pods`. It builds this release and a next one with one more migration, and runs this folder's test
 # beside a cluster that has both as images. Exit code 77 means that this machine cannot run pods.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 command -v ip >/dev/null || [ "$(id -u)" != 0 ] || testcontainers/images/apt.sh iproute2
 testcontainers/e2e/pods/cluster.sh --check || exit 77
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT

@@ -4,7 +4,7 @@
 #   api.sh NAME SOURCE       records the API of a release from a folder with its source
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-apidiff=$("$here/../tools.sh" apidiff)
+apidiff=$("$here/../../scripts/tools.sh" apidiff)
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
 public=(pkg/likectl{,/inprocess,/likepgx,/likesqlite,/likectltest,/containertest} pkg/client pkg/likes)
 
@@ -14,7 +14,7 @@ if [ $# = 2 ]; then
   exit
 fi
 
-cd "$here/../.."
+cd "$here/../../.."
 tar -C "$work" -xJf "$here"/testdata/*/api.tar.xz
 broken=$(for package in "${public[@]}"; do
   "$apidiff" -incompatible "$work/${package//\//-}" "likectl/$package" | sed "s#^#$package #" || exit

@@ -26,7 +26,7 @@ func named(t *testing.T) map[int][]string {
 	inGo := regexp.MustCompile(`\bCase\(tb?, (\d+)\)`)
 	inScript := regexp.MustCompile(`(?m)^# case (\d+)\b`)
 	found := map[int][]string{}
-	root := filepath.Join("..", "..")
+	root := filepath.Join("..", "..", "..")
 	require.NoError(t, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() && strings.HasPrefix(d.Name(), ".") && path != root {
 			return filepath.SkipDir

@@ -27,7 +27,7 @@ func TestDoctorExamplesParse(t *testing.T) {
 	for line := range strings.Lines(NewDoctorCmd().Example) {
 		_, command, _ := strings.Cut(line, "likectl doctor")
 		cmd := newDoctorCmd(func(context.Context, io.Writer, doctorOptions) error { return nil })
-		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
+		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../../../configs/", 1)))
 		require.NoError(t, cmd.Execute(), line)
 	}
 }

@@ -246,7 +246,7 @@ func TestReconcileExamplesParse(t *testing.T) {
 	for line := range strings.Lines(NewReconcileCmd().Example) {
 		_, command, _ := strings.Cut(line, "likectl reconcile ")
 		cmd := newReconcileCmd(func(context.Context, io.Writer, io.Writer, reconcileOptions) error { return nil })
-		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
+		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../../../configs/", 1)))
 		require.NoError(t, cmd.Execute(), line)
 	}
 }

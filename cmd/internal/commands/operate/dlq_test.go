@@ -210,7 +210,7 @@ func TestExamplesParse(t *testing.T) {
 		for line := range strings.Lines(sub.Example) {
 			_, command, _ := strings.Cut(line, "likectl dlq ")
 			cmd := newDLQCmd(nil, nothing, nothing)
-			cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
+			cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../../../configs/", 1)))
 			require.NoError(t, cmd.Execute(), line)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 func TestTheOverviewIsTheReadmesTable(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
+	readme, err := os.ReadFile("../../../../README.md")
 	require.NoError(t, err)
 	require.Len(t, overview, 1+tiers.Built)
 	for _, row := range overview[1:] {

@@ -20,7 +20,7 @@ redis: {addrs: [127.0.0.1:1]}
 cassandra: {addrs: [127.0.0.1:2]}
 `
 	require.NoError(t, os.WriteFile(own, []byte(text), 0o600))
-	examples, err := filepath.Glob("../../configs/tier?.yaml")
+	examples, err := filepath.Glob("../../../../configs/tier?.yaml")
 	require.NoError(t, err)
 	require.Len(t, examples, 5)
 	for _, file := range append(examples, own) {

@@ -198,7 +198,7 @@ func TestExportExamplesParse(t *testing.T) {
 	for line := range strings.Lines(NewExportCmd().Example) {
 		_, command, _ := strings.Cut(line, "likectl export ")
 		cmd := newExportCmd(func(context.Context, io.Writer, io.Writer, exportOptions) error { return nil })
-		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
+		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../../../configs/", 1)))
 		require.NoError(t, cmd.Execute(), line)
 	}
 }

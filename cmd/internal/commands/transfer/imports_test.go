@@ -297,7 +297,7 @@ func TestImportExamplesParse(t *testing.T) {
 		args := strings.Fields(command)
 		for i, a := range args {
 			if a == "configs/tier1.yaml" {
-				args[i] = "../../" + a
+				args[i] = "../../../../" + a
 			}
 		}
 		cmd := newImportCmd(func(context.Context, streams, importOptions) error { return nil })

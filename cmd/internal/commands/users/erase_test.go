@@ -20,7 +20,7 @@ func TestEraseExamplesParse(t *testing.T) {
 	for line := range strings.Lines(text) {
 		_, command, _ := strings.Cut(line, "likectl ")
 		cmd := newEraseCmd(nothing, nothing, nothing, nothing)
-		args := strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1))
+		args := strings.Fields(strings.Replace(command, "configs/", "../../../../configs/", 1))
 		if args[0] == "merge-users" {
 			cmd = newMergeUsersCmd(nothing)
 		}

@@ -13,7 +13,7 @@ func TestPurgeExamplesParse(t *testing.T) {
 	for line := range strings.Lines(NewPurgeCmd().Example) {
 		_, command, _ := strings.Cut(line, "likectl purge ")
 		cmd := newPurgeCmd(func(context.Context, streams, purgeOptions) error { return nil })
-		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
+		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../../../configs/", 1)))
 		require.NoError(t, cmd.Execute(), line)
 	}
 }
