@@ -22,7 +22,7 @@ var (
 
 // The wrappers keep the abilities of the values that they wrap.
 var (
-	_ localcache.ChangeLog = roleCells{}
+	_ localcache.ChangeLog = roleCache{}
 	_ usersets.Editor      = roleSets{}
 	_ likes.PageReader     = outwaiting{}
 	_ preload.Counts       = outwaiting{}

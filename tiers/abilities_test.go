@@ -30,17 +30,17 @@ func TestTheLogTiersGetTheirBackendsAbilities(t *testing.T) {
 	tier.Ledgers = tier.stores.Ledgers("")
 
 	b := tier.unguarded(nil)
-	require.Implements(t, (*localcache.ChangeLog)(nil), b.Cells)
+	require.Implements(t, (*localcache.ChangeLog)(nil), b.Cache)
 	require.Implements(t, (*usersets.Editor)(nil), b.SetCache)
-	require.Implements(t, (*usersets.BulkReader)(nil), b.Clusters[0].Sets)
-	require.Implements(t, (*store.MixedReader)(nil), b.Clusters[0].Database)
-	require.NotNil(t, b.Clusters[0].OutdateCache)
+	require.Implements(t, (*usersets.BulkReader)(nil), b.Databases[0].Sets)
+	require.Implements(t, (*store.MixedReader)(nil), b.Databases[0].Store)
+	require.NotNil(t, b.Databases[0].OutdateCache)
 	require.NotNil(t, b.Brokers)
 
 	tier.cfg.Tier = 4
 	ledger := tier.split(&b, tier4.LedgerConfig{}, edgefilter.Config{}, Hooks{}).ledgers[0]
-	require.Same(t, ledger, b.Clusters[0].Database, "a wrapper would hide the Bloom filter")
-	require.Same(t, ledger, b.Clusters[0].Sets, "a wrapper would hide that edges are stored late")
+	require.Same(t, ledger, b.Databases[0].Store, "a wrapper would hide the Bloom filter")
+	require.Same(t, ledger, b.Databases[0].Sets, "a wrapper would hide that edges are stored late")
 	generation, err := ledger.SetGeneration(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, 7, generation, "the ledger has its database's abilities")

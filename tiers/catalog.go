@@ -88,12 +88,12 @@ func (t *Tier) Sharing() *visibility.Sharing {
 type getTies = func(ctx context.Context, names []string) ([]string, error)
 
 // guardedGet reports to the cache's circuit breaker, so that viewers stop waiting for a Redis that hangs.
-func guardedGet(guard breaker.Breaker, get getTies) getTies {
+func guardedGet(circuit breaker.Breaker, get getTies) getTies {
 	return func(ctx context.Context, names []string) (values []string, err error) {
 		if len(names) == 0 { // it would count as a success
 			return nil, nil
 		}
-		err = guard.Do(ctx, func(ctx context.Context) (err error) { values, err = get(ctx, names); return err })
+		err = circuit.Do(ctx, func(ctx context.Context) (err error) { values, err = get(ctx, names); return err })
 		return values, err
 	}
 }

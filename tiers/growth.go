@@ -19,8 +19,8 @@ import (
 func (t *Tier) spread(ctx context.Context, b *tier3.Backends) error {
 	var allowed atomic.Bool
 	b.SpreadEvents = allowed.Load
-	if len(b.Clusters) > 1 {
-		b.Beats = t.stores.Cache.BeatsByDatabase(len(b.Clusters), allowed.Load)
+	if len(b.Databases) > 1 {
+		b.Heartbeats = t.stores.Cache.HeartbeatsByDatabase(len(b.Databases), allowed.Load)
 	}
 	db := t.stores.shared(0)
 	if db == nil { // an embedded service is a single process, so spreading would not help

@@ -117,7 +117,7 @@ func TestModeFollowsTheBackends(t *testing.T) {
 		metrics := telemetry.New()
 		l, err := breaker.StartMonitor(t.Context(), breaker.MonitorConfig{Settle: breaker.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
-		metrics.Ladder(l.Status)
+		metrics.Modes(l.Status)
 		shown := func() string {
 			rec := httptest.NewRecorder()
 			metrics.Handler().ServeHTTP(rec, httptest.NewRequest("GET", "/metrics", nil))

@@ -38,7 +38,7 @@ func (h *Hooks) ofInstance(lanes int) tier3.Hooks {
 		if h.Instance.Answered != nil {
 			h.Instance.Answered(ms, results)
 		}
-		tier3.TellWritten(ms, results, lanes, h.Wrote)
+		tier3.PublishWritten(ms, results, lanes, h.Wrote)
 	}
 	return instance
 }

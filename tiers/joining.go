@@ -29,17 +29,17 @@ func (s Stores) startCounting(ctx context.Context, cfg config.Config, c tier5.Co
 	}
 	b := tier3.Backends{
 		Slots: s.Ledgers("").Slots, Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes, Log: c.Log, Clock: clk,
-		Cells: noCache{}, Recents: noCache{}, Beats: noCache{},
+		Cache: noCache{}, Recents: noCache{}, Heartbeats: noCache{},
 	}
 	var opened lifecycle.Stack
 	stop = func(ctx context.Context) error { return opened.Close(ctx, slog.New(slog.DiscardHandler)) }
 	for n := range s.Databases {
 		ledger := s.newLedger(n, tier4.LedgerConfig{Topic: b.Topic, Layout: cfg.Layout()})
 		opened.Push("ledger", ledger.Close)
-		b.Clusters = append(b.Clusters, tier3.Cluster{Database: joiningLedger{ledger, c.Allowed}})
+		b.Databases = append(b.Databases, tier3.Database{Store: joiningLedger{ledger, c.Allowed}})
 	}
 	limits := tier3.AggregatorConfig{
-		Member: "join-" + rand.Text(), Life: cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
+		Member: "join-" + rand.Text(), LeaseTTL: cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
 	}
 	aggregator, err := tier3.StartAggregator(b, s.Dead, limits, reportingTo(c.Failed)) //nolint:contextcheck // the aggregator runs until stop
 	if err != nil {
@@ -70,9 +70,9 @@ type joiningLedger struct {
 }
 
 // Lease asks again afterwards, so that whoever withdraws the permission can wait until no lease is left.
-func (l joiningLedger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
+func (l joiningLedger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.PartitionLease, error) {
 	allowed, err := l.allowed(ctx)
-	var shares []store.Share
+	var shares []store.PartitionLease
 	if err == nil && allowed {
 		shares, err = l.Ledger.Lease(ctx, ask)
 	}
@@ -91,16 +91,18 @@ func (l joiningLedger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.S
 // noCache is a cache that stays empty.
 type noCache struct{}
 
-func (noCache) Get(_ context.Context, _ []store.CellKey, out []store.Cell)             { clear(out) }
-func (noCache) Mark(_ context.Context, _ store.MarkID, _ []store.CellKey, out []error) { clear(out) }
-func (noCache) Drop(_ context.Context, _ []store.CellKey, out []error)                 { clear(out) }
-func (noCache) Beat(context.Context, []store.Beat) error                               { return nil }
-func (noCache) Beats(context.Context) ([]store.Beat, error)                            { return nil, nil }
+func (noCache) Get(_ context.Context, _ []store.CacheKey, out []store.CacheEntry) { clear(out) }
+func (noCache) TakeLeases(_ context.Context, _ store.LeaseID, _ []store.CacheKey, out []error) {
+	clear(out)
+}
+func (noCache) Drop(_ context.Context, _ []store.CacheKey, out []error) { clear(out) }
+func (noCache) Heartbeat(context.Context, []store.Heartbeat) error      { return nil }
+func (noCache) Heartbeats(context.Context) ([]store.Heartbeat, error)   { return nil, nil }
 
-func (noCache) Put(_ context.Context, _ store.MarkID, _ []store.CellKey, _ []store.CellValue, out []error) {
+func (noCache) Put(_ context.Context, _ store.LeaseID, _ []store.CacheKey, _ []store.CacheValue, out []error) {
 	clear(out)
 }
 
-func (noCache) Note(_ context.Context, _ []store.CellKey, _ []store.CellValue, out []error) {
+func (noCache) Note(_ context.Context, _ []store.CacheKey, _ []store.CacheValue, out []error) {
 	clear(out)
 }

@@ -39,17 +39,17 @@ type Options struct {
 
 // Tier is an open tier. A process may hold several.
 type Tier struct {
-	Service likes.Service
-	Auditor store.Auditor
-	Sampler store.Sampler
-	Turns   store.Turns
-	Walker  store.Walker
-	Catalog store.Catalog
+	Service  likes.Service
+	Auditor  store.Auditor
+	Sampler  store.Sampler
+	JobLocks store.JobLocks
+	Walker   store.Walker
+	Catalog  store.Catalog
 	// Cache compares cached counts with the store. It is nil if there is no cache.
 	Cache reconcile.Cache
-	// People erases and merges users directly in the stores. Erasures does the same, but delays a merge until the user's
+	// Users erases and merges users directly in the stores. Erasures does the same, but delays a merge until the user's
 	// writes in the log are applied.
-	People   People
+	Users    Users
 	Erasures store.Eraser
 	// LocalErasures is like Erasures, but works in any region. It is for replicating the home region's erasures.
 	LocalErasures store.Eraser
@@ -99,16 +99,16 @@ type Tier struct {
 	// Ledgers holds the databases in the form needed to compare them with the log.
 	Ledgers fromlog.Stores
 
-	cfg     config.Config
-	member  string // the aggregator's name in the leases
-	stores  Stores
-	log     *slog.Logger
-	opened  lifecycle.Stack
-	late    lateSteps
-	role    role
-	sight   atomic.Pointer[visibility.Guard] // the API's visibility check; nil if it needs no database that may be down
-	cache   *breaker.Backend                 // the circuit breaker of Redis; nil without one
-	sources []database                       // empty if the databases have no circuit breakers
+	cfg        config.Config
+	member     string // the aggregator's name in the leases
+	stores     Stores
+	log        *slog.Logger
+	opened     lifecycle.Stack
+	late       lateSteps
+	role       role
+	visibility atomic.Pointer[visibility.Guard] // the API's visibility check; nil if it needs no database that may be down
+	cache      *breaker.Backend                 // the circuit breaker of Redis; nil without one
+	sources    []database                       // empty if the databases have no circuit breakers
 
 	recounters []*tier4.Recounter // one for each database, from tier 4 on
 
@@ -173,10 +173,10 @@ func (t *Tier) startService(ctx context.Context, o Options) error {
 func (t *Tier) exposeStore() {
 	t.Auditor = t.Store
 	t.Sampler = t.Store
-	t.Turns = t.Store
+	t.JobLocks = t.Store
 	t.Walker = t.Store
 	t.Catalog = t.Store
-	t.People = t.Store
+	t.Users = t.Store
 	if regions := t.stores.Regions; regions != nil {
 		t.Catalog = regions.Catalog(t.Store) // it forwards changes to the home region
 	}
@@ -184,7 +184,7 @@ func (t *Tier) exposeStore() {
 
 // composeErasures lets a merge wait for the log and follow the rules, and an erasure begin in the home region.
 func (t *Tier) composeErasures() {
-	var erasures store.Eraser = t.People
+	var erasures store.Eraser = t.Users
 	if t.cfg.Needs().Log {
 		erasures = t.merges()
 	}

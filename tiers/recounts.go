@@ -27,7 +27,7 @@ func (t *Tier) startRecounters(ctx context.Context, s *tier4.Store, b *tier3.Bac
 			Lost:      func(ctx context.Context, since time.Time) error { return feed.ReportLoss(ctx, n, since) },
 			Recounted: t.publishAgain,
 		}
-		b.Clusters[n].Verified = r.Verified
+		b.Databases[n].Verified = r.Verified
 		t.recounters = append(t.recounters, r)
 		t.opened.Go(ctx, "recount", r.Run)
 	}
@@ -37,7 +37,7 @@ func (t *Tier) startRecounters(ctx context.Context, s *tier4.Store, b *tier3.Bac
 func (t *Tier) publishAgain(keys []store.Key) {
 	writes := make([]store.Write, len(keys))
 	for i, k := range keys {
-		writes[i].Edge = store.CellOf(k)
+		writes[i].Edge = store.CacheKeyOf(k)
 	}
 	t.Changes.Committed(writes)
 }

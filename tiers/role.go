@@ -48,14 +48,14 @@ func (t *Tier) SetRole(r Role) {
 	}
 }
 
-// roleCells wraps the cache of counts. Unless the role is Alone, every read is a miss. Requests for cache leases are then
+// roleCache wraps the cache of counts. Unless the role is Alone, every read is a miss. Requests for cache leases are then
 // ignored too, which prevents new entries.
-type roleCells struct {
+type roleCache struct {
 	*redis.Store
 	role *role
 }
 
-func (c roleCells) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
+func (c roleCache) Get(ctx context.Context, keys []store.CacheKey, out []store.CacheEntry) {
 	if c.role.is(Alone) {
 		c.Store.Get(ctx, keys, out)
 		return
@@ -63,16 +63,16 @@ func (c roleCells) Get(ctx context.Context, keys []store.CellKey, out []store.Ce
 	clear(out[:len(keys)])
 }
 
-func (c roleCells) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey, out []error) {
+func (c roleCache) TakeLeases(ctx context.Context, id store.LeaseID, keys []store.CacheKey, out []error) {
 	if c.role.is(Alone) {
-		c.Store.Mark(ctx, id, keys, out)
+		c.Store.TakeLeases(ctx, id, keys, out)
 		return
 	}
 	clear(out[:len(keys)])
 }
 
 // Changes reports gaps unless the role has been Alone since the last call, because another tier announces nothing here.
-func (c roleCells) Changes(ctx context.Context, cursor string) (keys []store.Key, next string, complete bool, err error) {
+func (c roleCache) Changes(ctx context.Context, cursor string) (keys []store.Key, next string, complete bool, err error) {
 	keys, next, complete, err = c.Store.Changes(ctx, cursor)
 	if c.role.switched.Swap(false) || !c.role.is(Alone) {
 		return nil, "", false, nil
@@ -130,12 +130,12 @@ func (s roleStore) Dirty(ctx context.Context, age time.Duration, limit int) ([]s
 
 // roleDatabase wraps a log tier's database to respect the migration role.
 type roleDatabase struct {
-	tier3.Database
+	tier3.Store
 	role *role
 }
 
 func (d roleDatabase) Dirty(ctx context.Context, age time.Duration, limit int) ([]store.Dirty, error) {
-	return d.role.dirty(ctx, d.Database, age, limit)
+	return d.role.dirty(ctx, d.Store, age, limit)
 }
 
 // maxOutwait is the longest wait for an operation's timestamp to pass. A timestamp that is further in the future comes

@@ -23,7 +23,7 @@ func TestNoCountIsKeptAcrossAnotherTiersWrites(t *testing.T) {
 	defer func() { require.NoError(t, cache.Close()) }()
 	tier, cursor := new(Tier), ""
 	complete := func() (is bool) {
-		_, cursor, is, _ = roleCells{cache, &tier.role}.Changes(t.Context(), cursor)
+		_, cursor, is, _ = roleCache{cache, &tier.role}.Changes(t.Context(), cursor)
 		return is
 	}
 	require.Eventually(t, complete, time.Minute, 100*time.Millisecond)

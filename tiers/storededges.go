@@ -17,7 +17,7 @@ func (t *Tier) StoredEdges(ctx context.Context, edges []likes.Edge) ([]store.Edg
 		var some []likes.Edge
 		var at, partitions []int
 		for i, e := range edges {
-			if home.Cluster(e.Item) == cluster {
+			if home.Database(e.Item) == cluster {
 				some = append(some, e)
 				at = append(at, i)
 				partitions = append(partitions, layout.Partition(e))

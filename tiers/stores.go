@@ -19,8 +19,8 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// People erases and merges users.
-type People = tier3.People
+// Users erases and merges users.
+type Users = tier3.Users
 
 // Log is a topic.
 type Log interface {
@@ -76,7 +76,7 @@ func (s *Stores) Answered() bool { return hasHashKey(s.All) }
 
 // hasHashKey reports whether a store has its key for hashing users, which it reads on its first connection. Until then,
 // every hash is zero. Unlike an optional method, this works through any wrapper.
-func hasHashKey(db store.People) bool {
+func hasHashKey(db store.Users) bool {
 	const anyUser = 1
 	return db.HashUser(anyUser) != store.UserHash{}
 }

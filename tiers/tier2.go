@@ -41,9 +41,9 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	}
 
 	deps := tier2.Deps{
-		Primary: reportingStore{roleStore{s.All, &t.role}, done}, Cells: roleCells{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
+		Primary: reportingStore{roleStore{s.All, &t.role}, done}, Cache: roleCache{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
 		Stored: s.Databases[0], SetSource: s.Databases[0], SetCache: roleSets{s.Cache, &t.role},
-		PrimaryGuard: primary, CacheGuard: cache,
+		PrimaryBreaker: primary, CacheBreaker: cache,
 	}
 	replica, err := t.addDatabase(primary)
 	if err != nil {
@@ -54,7 +54,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	}
 
 	service, err := tier2.Start(deps, Tier2(), //nolint:contextcheck // batches outlive ctx; Close stops them
-		tier2.Config{Writes: t.writes(), NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh, NearItems: cfg.Near.Items()}, hooks)
+		tier2.Config{Writes: t.writes(), LocalCounters: t.localCounters(), LocalBytes: int64(cfg.Near.MaxBytes), LocalFresh: cfg.Near.Fresh, LocalItems: cfg.Near.Items()}, hooks)
 	if err != nil {
 		return err
 	}
@@ -68,5 +68,5 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	return nil
 }
 
-// nearCounters returns near.entries, capped so that counters use at most about half of near.max_bytes.
-func (t *Tier) nearCounters() int { return max(min(t.cfg.Near.Entries, t.cfg.Near.MaxBytes/512), 1) }
+// localCounters returns near.entries, capped so that counters use at most about half of near.max_bytes.
+func (t *Tier) localCounters() int { return max(min(t.cfg.Near.Entries, t.cfg.Near.MaxBytes/512), 1) }

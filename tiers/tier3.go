@@ -66,11 +66,11 @@ func (t *Tier) logBackends(ctx context.Context) (b tier3.Backends, done []func(e
 	if err != nil {
 		return b, nil, err
 	}
-	b.CacheGuard, err = t.guardCache("counts and memberships are read from the databases, a little later than the log; nothing is lost", nil)
+	b.CacheBreaker, err = t.guardCache("counts and memberships are read from the databases, a little later than the log; nothing is lost", nil)
 	if err != nil {
 		return b, nil, err
 	}
-	b.LogGuard, err = t.guardLog(ctx, b.Brokers)
+	b.LogBreaker, err = t.guardLog(ctx, b.Brokers)
 	return b, done, err
 }
 
@@ -120,20 +120,20 @@ func (t *Tier) guardLog(ctx context.Context, brokers store.Brokers) (*breaker.Ba
 func (t *Tier) unguarded(clk *clock.Clock) tier3.Backends {
 	s := t.stores
 	b := tier3.Backends{
-		Slots:     s.Slots,
-		Follow:    s.Follow,
-		Topic:     t.cfg.Kafka.Topic,
-		Stripes:   t.cfg.Layout().Stripes,
-		Log:       s.Log,
-		Cells:     roleCells{s.Cache, &t.role},
-		Recents:   s.Cache.Recents(),
-		Beats:     s.Cache,
-		SetCache:  roleSets{s.Cache, &t.role},
-		Clock:     clk,
-		Standby:   func() bool { return t.role.is(Standby) },
-		OtherLog:  s.OtherLog,
-		Migrating: func() bool { return !t.role.is(Alone) },
-		SetSlot:   s.Cache.SetSlot,
+		Slots:      s.Slots,
+		Follow:     s.Follow,
+		Topic:      t.cfg.Kafka.Topic,
+		Stripes:    t.cfg.Layout().Stripes,
+		Log:        s.Log,
+		Cache:      roleCache{s.Cache, &t.role},
+		Recents:    s.Cache.Recents(),
+		Heartbeats: s.Cache,
+		SetCache:   roleSets{s.Cache, &t.role},
+		Clock:      clk,
+		Standby:    func() bool { return t.role.is(Standby) },
+		OtherLog:   s.OtherLog,
+		Migrating:  func() bool { return !t.role.is(Alone) },
+		SetSlot:    s.Cache.SetSlot,
 	}
 
 	b.Brokers, _ = s.Log.(store.Brokers)
@@ -146,14 +146,14 @@ func (t *Tier) unguarded(clk *clock.Clock) tier3.Backends {
 	}
 
 	for n, db := range s.Databases {
-		cluster := tier3.Cluster{Database: db, Sets: db}
+		cluster := tier3.Database{Store: db, Sets: db}
 		if shared := s.shared(n); shared != nil {
 			cluster.OutdateCache = shared.OutdateCache
 		}
 		if s.Follow != nil {
 			cluster.Slots = s.shared(n)
 		}
-		b.Clusters = append(b.Clusters, cluster)
+		b.Databases = append(b.Databases, cluster)
 	}
 	return b
 }
@@ -183,14 +183,14 @@ func (t *Tier) guardDatabases(b *tier3.Backends) ([]func(error), error) {
 		}
 		done[i] = report
 		guards[i] = guard
-		b.Clusters[i].Guard = guard
+		b.Databases[i].Breaker = guard
 
 		replica, err := t.addDatabase(guard)
 		if err != nil {
 			return nil, err
 		}
 		if replica != nil {
-			b.Clusters[i].Replica = replica
+			b.Databases[i].Replica = replica
 		}
 	}
 
@@ -228,9 +228,9 @@ func (t *Tier) startAggregator(ctx context.Context, b tier3.Backends, hooks tier
 // newAggregator starts an aggregator that the caller must close.
 func (t *Tier) newAggregator(ctx context.Context, b tier3.Backends, hooks tier3.AggregatorHooks) (*tier3.Aggregator, error) {
 	cfg := t.cfg
-	b.Clusters = slices.Clone(b.Clusters)
-	for i := range b.Clusters {
-		b.Clusters[i].Database = roleDatabase{b.Clusters[i].Database, &t.role}
+	b.Databases = slices.Clone(b.Databases)
+	for i := range b.Databases {
+		b.Databases[i].Store = roleDatabase{b.Databases[i].Store, &t.role}
 	}
 	countedBefore, err := t.countedBefore(ctx)
 	if err != nil {
@@ -239,7 +239,7 @@ func (t *Tier) newAggregator(ctx context.Context, b tier3.Backends, hooks tier3.
 	hooks = t.withLogging(t.withJobLogs(ctx, hooks))
 	return tier3.StartAggregator(b, t.stores.Dead, tier3.AggregatorConfig{ //nolint:contextcheck // the aggregator runs until Close
 		Member:        t.member,
-		Life:          cfg.Aggregate.Life,
+		LeaseTTL:      cfg.Aggregate.Life,
 		Lanes:         cfg.Aggregate.Lanes,
 		MaxEvents:     cfg.Aggregate.MaxEvents,
 		Remembered:    cfg.Events.Retention,
@@ -265,12 +265,12 @@ func (t *Tier) startInstance(b tier3.Backends, contract likes.Contract, hooks ti
 		t.Spool = waiting
 	}
 	service, err := tier3.Start(b, own, contract, tier3.Config{
-		Read:         reading(cfg.Write),
-		Append:       appending(cfg.Write),
-		NearCounters: t.nearCounters(),
-		NearBytes:    int64(cfg.Near.MaxBytes),
-		NearFresh:    cfg.Near.Fresh,
-		NearItems:    cfg.Near.Items(),
+		Read:          reading(cfg.Write),
+		Append:        appending(cfg.Write),
+		LocalCounters: t.localCounters(),
+		LocalBytes:    int64(cfg.Near.MaxBytes),
+		LocalFresh:    cfg.Near.Fresh,
+		LocalItems:    cfg.Near.Items(),
 	}, hooks)
 	if err != nil {
 		return err
@@ -286,7 +286,7 @@ func (t *Tier) startInstance(b tier3.Backends, contract likes.Contract, hooks ti
 // merges returns the store that erases and merges users at a tier with a log.
 func (t *Tier) merges() *tier3.Merges {
 	return &tier3.Merges{
-		People:   t.People,
+		Users:    t.Users,
 		Request:  t.cfg.HTTP.RequestTimeout,
 		Ends:     t.stores.Ends,
 		Left:     t.left,

@@ -44,7 +44,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 
 	// Combine each database with the edge store and its Bloom filters.
 	c := tier4.LedgerConfig{Looked: o.Hooks.Looked, Alone: func() bool { return t.role.is(Alone) }}
-	if c.Guard, err = t.guardRegisters(ctx); err != nil {
+	if c.Breaker, err = t.guardRegisters(ctx); err != nil {
 		return err
 	}
 	filters, err := t.filterConfig(&b)
@@ -87,13 +87,13 @@ func (t *Tier) guardRegisters(ctx context.Context) (*breaker.Backend, error) {
 
 // filterConfig says where the Bloom filters are. It adds a circuit breaker if they have their own Redis.
 func (t *Tier) filterConfig(b *tier3.Backends) (c edgefilter.Config, err error) {
-	c = edgefilter.Config{Topic: b.Topic, Layout: t.cfg.Layout(), Log: b.Log, Cache: t.stores.Cache, Guard: b.CacheGuard}
+	c = edgefilter.Config{Topic: b.Topic, Layout: t.cfg.Layout(), Log: b.Log, Cache: t.stores.Cache, Breaker: b.CacheBreaker}
 	switch own := t.stores.Filters; {
 	case t.stores.Engine == SQLite:
 		c.Cache = new(edgefilter.Memory)
 	case own != nil:
 		c.Cache = own
-		c.Guard, err = t.guardRedis(own, breaker.BackendConfig{
+		c.Breaker, err = t.guardRedis(own, breaker.BackendConfig{
 			Name: "redis-filters", Role: breaker.Filters,
 			Means:     "every like and uncached has_liked reads Cassandra; nothing is lost",
 			NodeMeans: "the master with this slot does not answer, so the likes of its filters read Cassandra; nothing is lost",
@@ -127,10 +127,10 @@ func (t *Tier) split(b *tier3.Backends, c tier4.LedgerConfig, filters edgefilter
 
 	s := &striped{stripes: c.Layout.Stripes}
 	for i, db := range t.stores.Databases {
-		if t.cfg.Filter.Enabled && c.Guard != nil { // CLI commands have no breaker, so a hung Redis would block them
+		if t.cfg.Filter.Enabled && c.Breaker != nil { // CLI commands have no breaker, so a hung Redis would block them
 			c.Filter = edgefilter.New(i, filters)
 		}
-		if t.cfg.Has(config.RoleAggregator) && c.Guard != nil { // a command runs no detector
+		if t.cfg.Has(config.RoleAggregator) && c.Breaker != nil { // a command runs no detector
 			d := hotitems.New(db, hotitems.Config{
 				Rule:   hotitems.Rule{Threshold: float64(h.Threshold), Window: h.Window, Predict: h.Predict, FoldBelow: float64(h.FoldBelow), FoldAfter: h.FoldAfter},
 				Layout: c.Layout, Log: t.log, Changed: hooks.Resharded,
@@ -142,10 +142,10 @@ func (t *Tier) split(b *tier3.Backends, c tier4.LedgerConfig, filters edgefilter
 		l := t.stores.newLedger(i, c)
 		t.opened.Push("ledger", l.Close)
 		s.ledgers = append(s.ledgers, l)
-		b.Clusters[i].Sets = l
-		b.Clusters[i].Database = l
-		b.Clusters[i].EdgeStore = l
-		b.Clusters[i].Guard = tier4.DatabaseGuard{Breaker: breaker.OrTrusted(b.Clusters[i].Guard)}
+		b.Databases[i].Sets = l
+		b.Databases[i].Store = l
+		b.Databases[i].EdgeStore = l
+		b.Databases[i].Breaker = tier4.DatabaseBreaker{Breaker: breaker.OrTrusted(b.Databases[i].Breaker)}
 	}
 
 	s.Store = tier4.Join(t.databases(), s.ledgers, t.stores.Slots, b.Log)

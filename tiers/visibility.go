@@ -14,12 +14,12 @@ type Visibility interface {
 }
 
 // UseGuard registers the API's visibility check. The tier uses it only to describe how a database outage affects requests.
-func (t *Tier) UseGuard(g *visibility.Guard) { t.sight.Store(g) }
+func (t *Tier) UseGuard(g *visibility.Guard) { t.visibility.Store(g) }
 
 // visibilityOutage returns the status message for a database outage that prevents visibility checks. It returns "" if the
 // checks still work.
 func (t *Tier) visibilityOutage() string {
-	g := t.sight.Load()
+	g := t.visibility.Load()
 	if g == nil || g.Unrestricted() || t.replicaAnswers() {
 		return ""
 	}

@@ -78,7 +78,7 @@ type fleet struct {
 	opened    *lifecycle.Stack
 	db        *postgres.Store
 	journal   journal.Reader
-	beats     store.Beats
+	beats     store.Heartbeats
 	log       store.Log
 	registers *cassandra.Store
 
@@ -158,13 +158,13 @@ func (f *fleet) openBeats(ctx context.Context, c redis.Config) error {
 		return err
 	}
 	f.closeOnLeave(r)
-	f.beats = r.BeatsByDatabase(fleetDatabases, func() bool { return true })
+	f.beats = r.HeartbeatsByDatabase(fleetDatabases, func() bool { return true })
 	for n := 0; n < fleetDatabases && err == nil; n++ {
-		var beats []store.Beat
+		var beats []store.Heartbeat
 		for p := n; p < fleetPartitions; p += fleetDatabases {
-			beats = append(beats, store.Beat{Cluster: n, Partition: p, At: time.Now(), Applied: time.Now(), Epoch: 1, SetRun: time.Now().UnixMicro()})
+			beats = append(beats, store.Heartbeat{Database: n, Partition: p, At: time.Now(), Applied: time.Now(), Epoch: 1, SetRun: time.Now().UnixMicro()})
 		}
-		err = f.beats.Beat(ctx, beats)
+		err = f.beats.Heartbeat(ctx, beats)
 	}
 	return err
 }
@@ -218,7 +218,7 @@ func (f *fleet) pollJournal(ctx context.Context) (int, error) {
 
 func (f *fleet) renew(ctx context.Context) (int, error) {
 	f.renewals++
-	_, err := f.db.Lease(ctx, store.LeaseAsk{Topic: "fleet", Partitions: fleetPartitions + 1, Member: fmt.Sprint(f.renewals % fleetAggregators), Life: time.Minute})
+	_, err := f.db.Lease(ctx, store.LeaseAsk{Topic: "fleet", Partitions: fleetPartitions + 1, Member: fmt.Sprint(f.renewals % fleetAggregators), TTL: time.Minute})
 	return 1, err
 }
 
@@ -232,7 +232,7 @@ func (f *fleet) lookUp(ctx context.Context) (int, error) {
 }
 
 func (f *fleet) readBeats(ctx context.Context) (int, error) {
-	all, err := f.beats.Beats(ctx)
+	all, err := f.beats.Heartbeats(ctx)
 	return len(all), err
 }
 

@@ -48,7 +48,7 @@ func newerEdges(ctx context.Context, s *tier5.Stores, rs []store.SlotEdge) (newe
 		return nil, err
 	}
 	for i, r := range differ {
-		if snap.Floors[i] == store.NotErased {
+		if snap.ErasureStates[i] == store.NotErased {
 			newer = append(newer, r)
 		}
 	}
@@ -69,7 +69,7 @@ func rowsBySlot(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []ta
 }
 
 func inDatabase(s *tier5.Stores, n int, t *tables.Table, rows []tables.Row) []tables.Row {
-	return slices.DeleteFunc(slices.Clone(rows), func(r tables.Row) bool { return t.Home == tables.BySlot && s.Slots.Cluster(t.ItemOf(r)) != n })
+	return slices.DeleteFunc(slices.Clone(rows), func(r tables.Row) bool { return t.Home == tables.BySlot && s.Slots.Database(t.ItemOf(r)) != n })
 }
 
 // scanning returns the work that reads every row of table t in the source region and passes it to s.

@@ -76,7 +76,7 @@ func seedingSlots(own, home *tier5.Stores) ranges.Work {
 // slotsOf returns a range's slots by database. A range spans as few databases as possible.
 func slotsOf(home *shard.Map, r ranges.Range) map[int]shard.Set {
 	sets, seen := map[int]shard.Set{}, 0
-	for n := range home.Clusters() {
+	for n := range home.Databases() {
 		set := home.Of(n)
 		for slot, owned := range set {
 			if owned {

@@ -100,7 +100,7 @@ func (w *Workers) Run(ctx context.Context) {
 		switch {
 		case !w.Leads(ctx):
 		case w.standby():
-			return mirror.Beat(ctx, w.Own.Region, w.Probes)
+			return mirror.Heartbeat(ctx, w.Own.Region, w.Probes)
 		default:
 			w.lead(ctx)
 		}
@@ -161,7 +161,7 @@ func (w *Workers) lead(ctx context.Context) {
 		repeat(divergeEvery, "scan of counters", "the scan that completes the global counter store has failed; it starts again", hourly(w.Publisher.Scan))
 	}
 	repeat(stepEvery, "mirror heartbeats", "heartbeat not sent; other regions will report that the mirror lags", func(ctx context.Context) error {
-		return mirror.Beat(ctx, w.Own.Region, w.Probes)
+		return mirror.Heartbeat(ctx, w.Own.Region, w.Probes)
 	})
 	repeat(stepEvery, "regional erasures", "erasures are unfinished; they are tried again", w.erase)
 	repeat(divergePause, "join check", "this region is not known to have all that it was given on joining", func(ctx context.Context) error {

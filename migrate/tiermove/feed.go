@@ -38,7 +38,7 @@ func (m feedHandover) settle(ctx context.Context, j *migrate.Job) error {
 		}
 	}
 	return j.Await(ctx, func() (string, error) { // erasures are not relayed, so wait for them separately
-		if users, err := m.serving.People.Unfinished(ctx, 1); len(users) == 0 {
+		if users, err := m.serving.Users.Unfinished(ctx, 1); len(users) == 0 {
 			return "", err
 		}
 		return "an erasure has to finish before the change feed switches tiers", nil

@@ -81,7 +81,7 @@ func (t logged) Scan(ctx context.Context, cursor []byte, limit int) (rs []store.
 		return nil, nil, err
 	}
 	home := t.home() // a database may still have rows of slots that have moved elsewhere
-	rs = slices.DeleteFunc(rs, func(r store.SlotEdge) bool { return home.Cluster(r.Item) != at.Database })
+	rs = slices.DeleteFunc(rs, func(r store.SlotEdge) bool { return home.Database(r.Item) != at.Database })
 	if at.After = [4]int64{int64(e.Counter), int64(e.Item.Type), int64(e.Item.ID), int64(e.User)}; e == (likes.Edge{}) {
 		if at.Database++; at.Database == len(t.Stores.Databases) {
 			return rs, nil, nil

@@ -97,7 +97,7 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	if p.Counts, err = p.t.Auditor.Estimate(ctx); err != nil {
 		return err
 	}
-	if users, err := p.t.People.Unfinished(ctx, 1); err != nil {
+	if users, err := p.t.Users.Unfinished(ctx, 1); err != nil {
 		return err
 	} else if len(users) > 0 {
 		p.Fail("erasures", "an erasure or a merge is not finished", "a merge cannot be continued during a migration", "run `likectl erase resume` first")
@@ -298,7 +298,7 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 	want := len(p.t.Postgres)
 	if !to.Needs().Log {
 		want = 1
-		if p.t.Stores.Follow != nil && p.t.Stores.Follow.Map().Home.Clusters() > 1 {
+		if p.t.Stores.Follow != nil && p.t.Stores.Follow.Map().Home.Databases() > 1 {
 			p.Fail("databases", "the slots are spread over several databases", fmt.Sprintf("tier %d has only one", to.Tier),
 				"move all slots to database 0 with `likectl slots move`")
 		}

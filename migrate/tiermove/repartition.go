@@ -160,7 +160,7 @@ func dropTopic(ctx context.Context, db *postgres.Store, topic string) error {
 	}
 	all, err := db.Progress(ctx, topic)
 	for i := 0; err == nil && i < len(all); i++ {
-		err = db.ClearRedo(ctx, topic, all[i].Share)
+		err = db.ClearRedo(ctx, topic, all[i].PartitionLease)
 	}
 	return err
 }

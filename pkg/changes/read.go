@@ -145,7 +145,7 @@ func (f *Feed) describe(ctx context.Context, entries []served) ([]Change, error)
 		if e.After.Liked() {
 			op = likes.Set
 		}
-		edge := fmt.Sprintf("%016x%016x", hash(outbox.Entry{Edge: store.CellOf(keys[k])}), hash(e.Entry))
+		edge := fmt.Sprintf("%016x%016x", hash(outbox.Entry{Edge: store.CacheKeyOf(keys[k])}), hash(e.Entry))
 		all[i] = Change{
 			ID:        fmt.Sprintf("%s-%016x%d", edge, int64(e.Clock)^e.salt, op),
 			EdgeID:    edge,

@@ -85,7 +85,7 @@ type Items struct {
 // Postgres configures the Postgres database, or several databases from tier 3 on.
 type Postgres struct {
 	DSN              Secret        `mapstructure:"dsn" doc:"connection string; a file needs it or embedded, without a file the default is SQLite in the data folder"`
-	Clusters         []Cluster     `mapstructure:"clusters" doc:"several databases instead of dsn, at tier 3, each with its slots"`
+	Clusters         []Database    `mapstructure:"clusters" doc:"several databases instead of dsn, at tier 3, each with its slots"`
 	Schema           string        `mapstructure:"schema" doc:"schema of likectl's tables, which likectl schema up creates; empty: the role's default, usually public"`
 	ReplicaDSN       Secret        `mapstructure:"replica_dsn" doc:"connection string of a standby, which answers reads while the primary is down, and lists at tier 2; tier 1 needs replica_reads"`
 	ReplicaReads     bool          `mapstructure:"replica_reads" doc:"let tier 1 answer from replica_dsn, marked stale, while the primary is down; the other tiers always do"`
@@ -268,7 +268,7 @@ func Default() Config {
 		Roles:       roles(),
 		Regions:     []Region{},
 		Global:      Global{Writer: WriterAggregators, AuditRetention: 30 * 24 * time.Hour},
-		Postgres:    Postgres{Clusters: []Cluster{}, MaxConns: 8, StatementTimeout: defaults.StatementTimeout, Partitions: 1},
+		Postgres:    Postgres{Clusters: []Database{}, MaxConns: 8, StatementTimeout: defaults.StatementTimeout, Partitions: 1},
 		Kafka:       defaultKafka(),
 		Cassandra:   defaultCassandra(),
 		Filter:      defaultFilter(),

@@ -132,7 +132,7 @@ func TestTheExampleOfTier3IsTheDefaultsPlusItsStores(t *testing.T) {
 	require.Len(t, got.Postgres.DSNs(), 2)
 	slots, err := got.Postgres.Slots()
 	require.NoError(t, err)
-	require.Equal(t, 2, slots.Clusters())
+	require.Equal(t, 2, slots.Databases())
 }
 
 func TestTheExamplesOfTiers4And5OutlastADatabaseOutage(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/store/sharding/shard"
 )
 
-// Cluster is one of several databases. Each database stores the items of some hash slots.
-type Cluster struct {
+// Database is one of several databases. Each database stores the items of some hash slots.
+type Database struct {
 	DSN        Secret `mapstructure:"dsn" doc:"connection string"`
 	Slots      string `mapstructure:"slots" doc:"the slots of 0-255 that it has when the first instance starts, such as 0-127 or 0-9,20, empty for a database added later; if no entry has any, they are divided evenly"`
 	ReplicaDSN Secret `mapstructure:"replica_dsn" doc:"connection string of its standby, which answers reads while it is down"`
@@ -115,7 +115,7 @@ func (p Postgres) Slots() (shard.Map, error) {
 
 // SlotsGiven reports whether slots are assigned explicitly.
 func (p Postgres) SlotsGiven() bool {
-	return slices.ContainsFunc(p.Clusters, func(c Cluster) bool { return c.Slots != "" })
+	return slices.ContainsFunc(p.Clusters, func(c Database) bool { return c.Slots != "" })
 }
 
 const maxWindow = 100_000

@@ -33,7 +33,7 @@ func TestClusters(t *testing.T) {
 			slots, err := got.Postgres.Slots()
 			require.NoError(t, err)
 			if c.clusters != grown {
-				require.Equal(t, len(got.Postgres.DSNs()), slots.Clusters())
+				require.Equal(t, len(got.Postgres.DSNs()), slots.Databases())
 			}
 			continue
 		}

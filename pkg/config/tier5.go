@@ -86,7 +86,7 @@ func (c Config) In(r Region) Config {
 			c.Data = filepath.Join(c.Data, "regions", r.Name)
 		}
 	}
-	c.Region, c.Postgres.DSN, c.Postgres.Clusters = r.Name, "", []Cluster{}
+	c.Region, c.Postgres.DSN, c.Postgres.Clusters = r.Name, "", []Database{}
 	replicas := make([]Secret, len(r.Postgres))
 	copy(replicas, r.PostgresReplicas)
 	if len(r.Postgres) > 0 {
@@ -95,7 +95,7 @@ func (c Config) In(r Region) Config {
 	}
 	if len(r.Postgres) > 1 {
 		for i, dsn := range r.Postgres {
-			c.Postgres.Clusters = append(c.Postgres.Clusters, Cluster{DSN: dsn, ReplicaDSN: replicas[i]})
+			c.Postgres.Clusters = append(c.Postgres.Clusters, Database{DSN: dsn, ReplicaDSN: replicas[i]})
 		}
 	}
 	c.Postgres.applySchema()

@@ -59,7 +59,7 @@ type Owner interface {
 //
 // Errors are as for [Edges]. In addition, a method returns ErrInvalid for an id that is not positive, an unknown level or
 // state, or a user who blocks or follows themselves. It also returns ErrInvalid for more than [likes.MaxRead] items or
-// [likes.MaxPage] users. It returns ErrErased if a row would refer to an erased user ([People]). After either error,
+// [likes.MaxPage] users. It returns ErrErased if a row would refer to an erased user ([Users]). After either error,
 // nothing has changed.
 type Catalog interface {
 	// PutItem creates or updates an item and returns its new state.

@@ -122,7 +122,7 @@ func checkViewer(viewer likes.UserID) error {
 }
 
 // Names returns the users that the changed row would refer to. A store rejects
-// the change with ErrErased if any of them is erased ([People]).
+// the change with ErrErased if any of them is erased ([Users]).
 func (c ItemChange) Names() []likes.UserID {
 	if c.Owner == nil || *c.Owner == 0 {
 		return nil

@@ -64,12 +64,12 @@ type CountWindow struct {
 	Changes func() []byte
 }
 
-// Floor is a user's erasure state in one database.
-type Floor uint8
+// ErasureState is a user's erasure state in one database.
+type ErasureState uint8
 
 // The erasure states of a user.
 const (
-	NotErased Floor = iota
+	NotErased ErasureState = iota
 	MergeAnnounced
 	Erased
 )
@@ -90,10 +90,10 @@ type CountSnapshot struct {
 	Epoch likes.Epoch
 	// Counts has one element per key. For a sharded counter it is the sum of all shards, unless the key names one
 	// shard. Version 0 means that the counter has no row.
-	Counts []Counted
-	Floors []Floor
-	Next   []int64
-	Redo   [][]byte
+	Counts        []Counted
+	ErasureStates []ErasureState
+	Next          []int64
+	Redo          [][]byte
 	// Turn names the only topic that may currently change edges. It is "" if the edges have never been shared by two
 	// topics. See [TopicTurns].
 	Turn string
@@ -102,7 +102,7 @@ type CountSnapshot struct {
 // NewSnapshot returns the result of q on an empty database.
 func (q CountQuery) NewSnapshot() CountSnapshot {
 	s := CountSnapshot{
-		Counts: make([]Counted, len(q.Keys)), Floors: make([]Floor, len(q.Users)),
+		Counts: make([]Counted, len(q.Keys)), ErasureStates: make([]ErasureState, len(q.Users)),
 		Next: make([]int64, len(q.Partitions)), Redo: make([][]byte, len(q.Partitions)),
 	}
 	for i, k := range q.Keys {
@@ -152,7 +152,7 @@ type CountLedger interface {
 	ReadCounts(ctx context.Context, q CountQuery) (CountSnapshot, error)
 	// ClearRedo deletes a partition's redo record, provided that the partition still has the lease epoch and the offset
 	// given in s.
-	ClearRedo(ctx context.Context, topic string, s Share) error
+	ClearRedo(ctx context.Context, topic string, s PartitionLease) error
 
 	// Reshape changes a counter's value or its number of shards. It reads the counter's current [Shape] and lets the
 	// callback modify it. No window can commit during the call.

@@ -14,7 +14,7 @@ type Dirty struct {
 	ID int64
 	// Keys lists the changed edges. Each edge implies that its item's count may have changed too. A count has its own key
 	// in the list, with User 0, only if it changed while none of its edges did.
-	Keys []CellKey
+	Keys []CacheKey
 }
 
 // DirtyLog records which cache entries may be out of date, in the manner of a transactional outbox. Every transaction
@@ -31,7 +31,7 @@ type DirtyLog interface {
 	// snapshot; out[i] belongs to keys[i]. An unwritten key has value 0 and
 	// version 0. An erased user's edge has value 0 and the maximum version, since
 	// it can never be written again.
-	State(ctx context.Context, keys []CellKey, out []CellValue) error
+	State(ctx context.Context, keys []CacheKey, out []CacheValue) error
 	// Clean deletes the dirty rows with the given ids. The deletion need not be durable: a row that reappears is merely
 	// processed again.
 	Clean(ctx context.Context, ids []int64) error

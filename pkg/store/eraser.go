@@ -6,7 +6,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Eraser is the part of [People] that erasures and merges of users need.
+// Eraser is the part of [Users] that erasures and merges of users need.
 type Eraser interface {
 	BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error
 	StepErase(ctx context.Context, user likes.UserID, limit int) (Erasure, error)

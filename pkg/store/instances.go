@@ -14,10 +14,10 @@ const InstanceIDs = 1 << 9
 type InstanceAsk struct {
 	// Holder is the calling process's name, which must never be reused.
 	Holder string
-	// Life is the lease TTL. Rest is how long the id stays unassigned after the lease ends. The last holder may have
+	// TTL is the lease TTL. Rest is how long the id stays unassigned after the lease ends. The last holder may have
 	// issued timestamps up to Rest in the future, and the pause keeps the next holder from issuing the same timestamps.
 	// Both durations are measured by the store's clock.
-	Life, Rest time.Duration
+	TTL, Rest time.Duration
 	// NoRegions means that the service has no regions, so the region bits of a [likes.Clock] are free. A store that has
 	// run out of ids may then use these bits to assign ids up to [likes.MaxInstance].
 	NoRegions bool
@@ -25,8 +25,8 @@ type InstanceAsk struct {
 
 // Check returns ErrInvalid if Holder is empty or a duration is out of range.
 func (ask InstanceAsk) Check() error {
-	if ask.Holder == "" || ask.Life <= 0 || ask.Rest < 0 {
-		return likes.Errorf(likes.ErrInvalid, "an instance id for %q for %v, then nobody's for %v; nothing was changed", ask.Holder, ask.Life, ask.Rest)
+	if ask.Holder == "" || ask.TTL <= 0 || ask.Rest < 0 {
+		return likes.Errorf(likes.ErrInvalid, "an instance id for %q for %v, then nobody's for %v; nothing was changed", ask.Holder, ask.TTL, ask.Rest)
 	}
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 // MaxLogPartitions is the maximum number of partitions in a log.
 const MaxLogPartitions = 1<<15 - 1
 
-// Share is an aggregator's lease on one log partition for one database.
-type Share struct {
+// PartitionLease is an aggregator's lease on one log partition for one database.
+type PartitionLease struct {
 	Partition int
 	// Epoch increases whenever the lease passes to another aggregator. The database rejects commits that carry an older
 	// epoch.
@@ -29,10 +29,10 @@ type LeaseAsk struct {
 	Topic string
 	// Partitions is the number of partitions to distribute among the aggregators.
 	Partitions int
-	// Member is the calling process's name, which must never be reused. Life is
+	// Member is the calling process's name, which must never be reused. TTL is
 	// the TTL of its membership and leases, by the database's clock.
 	Member string
-	Life   time.Duration
+	TTL    time.Duration
 	// Blind means that the caller cannot reach the log. The caller's partitions then go to other aggregators, if any of
 	// them can reach the log. A single-process store may ignore this field.
 	Blind bool
@@ -42,9 +42,9 @@ type LeaseAsk struct {
 type Advance struct {
 	Partition int
 	Epoch     int64
-	// From and To are the values of [Share.Next] before and after the window.
+	// From and To are the values of [PartitionLease.Next] before and after the window.
 	From, To int64
-	// Unpublished replaces [Share.Unpublished].
+	// Unpublished replaces [PartitionLease.Unpublished].
 	Unpublished []Key
 }
 
@@ -58,23 +58,23 @@ type Window struct {
 	// Writes must be sorted as in [Commit], and Adds as in [Tallies.Add]. Either may be empty.
 	Writes []Write
 	Adds   []Add
-	// Life is the lease TTL. A commit also counts as a heartbeat.
-	Life time.Duration
+	// TTL is the lease TTL. A commit also counts as a heartbeat.
+	TTL time.Duration
 }
 
 // Check returns ErrInvalid if a field is missing or out of range.
 func (ask LeaseAsk) Check() error {
-	if ask.Partitions < 1 || ask.Partitions > MaxLogPartitions || ask.Member == "" || ask.Topic == "" || ask.Life <= 0 {
+	if ask.Partitions < 1 || ask.Partitions > MaxLogPartitions || ask.Member == "" || ask.Topic == "" || ask.TTL <= 0 {
 		return likes.Errorf(likes.ErrInvalid, "lease of %d partitions of topic %q for member %q for %v; nothing was changed",
-			ask.Partitions, ask.Topic, ask.Member, ask.Life)
+			ask.Partitions, ask.Topic, ask.Member, ask.TTL)
 	}
 	return nil
 }
 
 // Check returns ErrInvalid if the window is incomplete or unsorted.
 func (w Window) Check() error {
-	if len(w.Advances) == 0 || w.Life <= 0 {
-		return likes.Errorf(likes.ErrInvalid, "a window of %d partitions, with a lease of %v; nothing was applied", len(w.Advances), w.Life)
+	if len(w.Advances) == 0 || w.TTL <= 0 {
+		return likes.Errorf(likes.ErrInvalid, "a window of %d partitions, with a lease of %v; nothing was applied", len(w.Advances), w.TTL)
 	}
 	for i, a := range w.Advances {
 		if i > 0 && w.Advances[i-1].Partition >= a.Partition || a.From > a.To || a.Partition < 0 || a.Partition >= MaxLogPartitions {
@@ -152,7 +152,7 @@ type EventLedger interface {
 
 // Progress describes how far a log partition has been applied, and which aggregator holds it.
 type Progress struct {
-	Share
+	PartitionLease
 	// Member names the aggregator that holds the partition's lease, or is "" if the partition is free. The lease
 	// expires at Until.
 	Member string
@@ -169,7 +169,7 @@ type Ledger interface {
 	// Lease records a heartbeat of the calling aggregator and renews its leases. To divide the partitions evenly among
 	// the live aggregators, Lease also gives the caller free partitions or takes excess ones away. It returns all of
 	// the caller's leases. New partitions start at offset 0.
-	Lease(ctx context.Context, ask LeaseAsk) ([]Share, error)
+	Lease(ctx context.Context, ask LeaseAsk) ([]PartitionLease, error)
 	// Leave releases all leases of the named aggregator, so that a successor need not wait for them to expire.
 	Leave(ctx context.Context, topic, member string) error
 	// CommitWindow applies a window atomically. It returns ErrFenced if the window does not match the aggregator's
@@ -181,7 +181,7 @@ type Ledger interface {
 	CommitWindow(ctx context.Context, w Window) (Committed, error)
 	// Rewind moves a partition's offset back, so that the next aggregator to lease the partition applies the records
 	// again. This is safe because replays are idempotent. Rewind does nothing unless the given offset is below
-	// [Share.Next].
+	// [PartitionLease.Next].
 	Rewind(ctx context.Context, topic string, partition int, to int64) error
 	// Progress returns all partitions of the log that were ever leased.
 	Progress(ctx context.Context, topic string) ([]Progress, error)

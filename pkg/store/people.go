@@ -42,14 +42,14 @@ type Remains struct{ Edges, Tombstones, Relations int64 }
 // Any reports whether any rows remain.
 func (r Remains) Any() bool { return r.Edges+r.Tombstones+r.Relations > 0 }
 
-// MaxErase is the maximum number of rows in one step of an erasure, and of users in one call of [People.BeginErase].
+// MaxErase is the maximum number of rows in one step of an erasure, and of users in one call of [Users.BeginErase].
 const MaxErase = 5000
 
-// People erases and merges users. Call BeginErase, then StepErase until the
+// Users erases and merges users. Call BeginErase, then StepErase until the
 // erasure is finished. Each step is one transaction, so any process can resume
 // after an interruption. Steps may run concurrently with writers and with each
 // other, and counters always match edges.
-type People interface {
+type Users interface {
 	// HashUser returns the user's hash, or zero if the key has not been loaded
 	// from the store yet.
 	HashUser(likes.UserID) UserHash
@@ -85,7 +85,7 @@ type People interface {
 	Remains(ctx context.Context, user likes.UserID) (Remains, error)
 }
 
-// Merges lets a merge of two users wait for the log. It is implemented by stores that are both [People] and [Ledger].
+// Merges lets a merge of two users wait for the log. It is implemented by stores that are both [Users] and [Ledger].
 //
 // With such a store, an operation is acknowledged when it is in the log, and applied later. After BeginErase, the user's
 // unapplied operations are discarded, so the target user would not receive them. A merge is therefore announced first,
@@ -95,12 +95,12 @@ type Merges interface {
 	// accept no new writes for the user. The user's blocks, follows and owned items are frozen too. Operations that are
 	// already in the log are still applied.
 	//
-	// The merge begins when [People.BeginErase] is called with the same target. Until then, [Erasure.Begun] is zero and
+	// The merge begins when [Users.BeginErase] is called with the same target. Until then, [Erasure.Begun] is zero and
 	// StepErase fails. AnnounceMerge validates its arguments like BeginErase, and does nothing if the merge has begun.
 	AnnounceMerge(ctx context.Context, user, into likes.UserID) error
 }
 
-// CheckErase validates the arguments of [People.BeginErase].
+// CheckErase validates the arguments of [Users.BeginErase].
 func CheckErase(users []likes.UserID, into likes.UserID) error {
 	if len(users) > MaxErase {
 		return likes.Errorf(likes.ErrInvalid, "%d users to erase at once, want %d at most; none was erased", len(users), MaxErase)

@@ -25,7 +25,7 @@ type PreloadItem struct {
 	likes.Item
 	Database, Partition int
 	// Values receives the counts, in the order of PreloadQuery.Counters. It is set to nil if they could not be read.
-	Values []CellValue
+	Values []CacheValue
 }
 
 // PreloadRows holds the text ids and catalog rows that exist, in any order.

@@ -8,22 +8,22 @@ import (
 )
 
 // Recents is a cache through which instances share recently written edges before the edges reach a database. As in
-// [Cells], the version of an entry is the edge's clock. The newest version wins, so a writer needs no lease. A missing
+// [SharedCache], the version of an entry is the edge's clock. The newest version wins, so a writer needs no lease. A missing
 // entry means that the edge's state is unknown.
 type Recents interface {
-	// Get behaves like [Cells.Get].
-	Get(ctx context.Context, keys []CellKey, out []Cell)
+	// Get behaves like [SharedCache.Get].
+	Get(ctx context.Context, keys []CacheKey, out []CacheEntry)
 	// Note stores each value, unless the entry has a newer one.
-	Note(ctx context.Context, keys []CellKey, values []CellValue, out []error)
-	// Drop behaves like [Cells.Drop].
-	Drop(ctx context.Context, keys []CellKey, out []error)
+	Note(ctx context.Context, keys []CacheKey, values []CacheValue, out []error)
+	// Drop behaves like [SharedCache.Drop].
+	Drop(ctx context.Context, keys []CacheKey, out []error)
 }
 
-// Beat is an aggregator's heartbeat. It states that the cache reflects everything that a database had committed for
+// Heartbeat is an aggregator's heartbeat. It states that the cache reflects everything that a database had committed for
 // one log partition at a given time.
-type Beat struct {
-	// Cluster is the number of the database, and Partition is the number of the log partition.
-	Cluster, Partition int
+type Heartbeat struct {
+	// Database is the number of the database, and Partition is the number of the log partition.
+	Database, Partition int
 	// At is the time up to which the cache is current. It is taken from the reference clock, to the microsecond.
 	At time.Time
 	// Epoch is the database's epoch at the time of the heartbeat.
@@ -43,7 +43,7 @@ type Beat struct {
 	Checkpoint Checkpoint
 }
 
-// Checkpoint lets another aggregator continue a [Beat.SetRun]. All records below the offset Next have been noted in the
+// Checkpoint lets another aggregator continue a [Heartbeat.SetRun]. All records below the offset Next have been noted in the
 // users' sets and announced.
 type Checkpoint struct {
 	At           time.Time
@@ -67,11 +67,11 @@ func (s *SetSlots) Join(other SetSlots) {
 	}
 }
 
-// Beats stores the aggregators' heartbeats. Readers bypass the cache if the latest heartbeat is too old.
-type Beats interface {
-	// Beat stores heartbeats, replacing earlier ones for the same database and partition. A partial one is kept beside
+// Heartbeats stores the aggregators' heartbeats. Readers bypass the cache if the latest heartbeat is too old.
+type Heartbeats interface {
+	// Heartbeat stores heartbeats, replacing earlier ones for the same database and partition. A partial one is kept beside
 	// the last whole one.
-	Beat(ctx context.Context, beats []Beat) error
-	// Beats returns the latest heartbeats.
-	Beats(ctx context.Context) ([]Beat, error)
+	Heartbeat(ctx context.Context, heartbeats []Heartbeat) error
+	// Heartbeats returns the latest heartbeats.
+	Heartbeats(ctx context.Context) ([]Heartbeat, error)
 }

@@ -28,14 +28,14 @@ type CachedSet struct {
 	Err  error
 }
 
-// SetCache is a shared cache with one opaque entry per user. As in [Cells], entries and leases do not survive a
+// SetCache is a shared cache with one opaque entry per user. As in [SharedCache], entries and leases do not survive a
 // failover. All methods are safe for concurrent use and return results in the order of their arguments.
 type SetCache interface {
 	GetSets(ctx context.Context, users []likes.UserID, out []CachedSet)
 	// LeaseSet replaces a user's entry by a lease.
-	LeaseSet(ctx context.Context, user likes.UserID, lease MarkID) error
+	LeaseSet(ctx context.Context, user likes.UserID, lease LeaseID) error
 	// PutSet stores a user's entry, provided that the lease taken with LeaseSet is still in place.
-	PutSet(ctx context.Context, user likes.UserID, lease MarkID, data string) error
+	PutSet(ctx context.Context, user likes.UserID, lease LeaseID, data string) error
 	// DropSets removes entries and leases.
 	DropSets(ctx context.Context, users []likes.UserID, out []error)
 }

@@ -23,9 +23,9 @@ const (
 	SlotFrozen
 )
 
-// FreezeLife is how long [SlotFrozen] stays in effect unless it is renewed. The limit lets aggregation resume if the
+// FreezeTTL is how long [SlotFrozen] stays in effect unless it is renewed. The limit lets aggregation resume if the
 // process that moves the slots dies.
-const FreezeLife = time.Minute
+const FreezeTTL = time.Minute
 
 // SlotMap assigns slots to databases. Every database has a copy, and the
 // highest version wins.

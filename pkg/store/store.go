@@ -48,7 +48,7 @@ type Written struct {
 	// Applied is false for a replay that is not newer than the stored register,
 	// and for an erased user. In those cases only Erased may be set.
 	Applied bool
-	// Erased means that the edge's user is erased or merged into another ([People]).
+	// Erased means that the edge's user is erased or merged into another ([Users]).
 	Erased bool
 	// Accepted means that the write is durable elsewhere and will be applied
 	// later. It is set by a tier that spools during an outage, never by a store.
@@ -183,8 +183,8 @@ type Key struct {
 // KeyOf returns the key of the counter to which an edge contributes.
 func KeyOf(e likes.Edge) Key { return Key{Counter: e.Counter, Item: e.Item} }
 
-// CellOf returns the key of a counter's cache entry.
-func CellOf(k Key) CellKey { return CellKey{Counter: k.Counter, Item: k.Item} }
+// CacheKeyOf returns the key of a counter's cache entry.
+func CacheKeyOf(k Key) CacheKey { return CacheKey{Counter: k.Counter, Item: k.Item} }
 
 // Compare orders keys by counter, item type and item.
 func (k Key) Compare(o Key) int {

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// Turns elects one instance to run each round of a periodic job.
-type Turns interface {
-	// Turn reports whether the caller should run the named job now. It returns
+// JobLocks elects one instance to run each round of a periodic job.
+type JobLocks interface {
+	// LockRound reports whether the caller should run the named job now. It returns
 	// true to one caller per interval, by the store's clock. If that caller does
 	// not run the job, the round is skipped.
-	Turn(ctx context.Context, name string, every time.Duration) (bool, error)
+	LockRound(ctx context.Context, name string, every time.Duration) (bool, error)
 }
 
 // Sampler picks counters at random.

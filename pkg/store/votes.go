@@ -9,7 +9,7 @@ import (
 
 type votesKey struct{}
 
-// WithVotes tells [People.StepErase] which counters belong to exclusive groups. Stores know nothing else about groups.
+// WithVotes tells [Users.StepErase] which counters belong to exclusive groups. Stores know nothing else about groups.
 func WithVotes(ctx context.Context, counters []likes.Counter) context.Context {
 	return context.WithValue(ctx, votesKey{}, counters)
 }

@@ -35,7 +35,7 @@
 //     later one.
 //   - I8: No write of an erased user is applied. Every transaction checks the
 //     erasures, and an erasure waits for all older transactions
-//     ([store.People]).
+//     ([store.Users]).
 //
 // # Crashes
 //

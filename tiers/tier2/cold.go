@@ -14,9 +14,9 @@ var _ preload.Counts = (*Service)(nil)
 // generation is the generation of the counts in memory. They follow the same rules as the users' sets.
 func (s *Service) generation() int64 { return int64(s.setGeneration(likes.Epoch(s.epoch.Load()))) }
 
-// Near implements [preload.Counts]. While the caches are strained it names no generation, so that outdated counts take
+// LocalCache implements [preload.Counts]. While the caches are strained it names no generation, so that outdated counts take
 // their turns instead of being preloaded.
-func (s *Service) Near() (*localcache.Counts, int64) {
+func (s *Service) LocalCache() (*localcache.Counts, int64) {
 	if s.strained() {
 		return s.counts, 0
 	}
@@ -31,7 +31,7 @@ func (s *Service) ExpectCounts(q *store.PreloadQuery) (keep func()) {
 		for _, c := range q.Counted {
 			for n, v := range c.Values {
 				s.newEpoch(v.Epoch)
-				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, count{CellValue: v, AsOf: asOf}, began)
+				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, count{CacheValue: v, AsOf: asOf}, began)
 			}
 		}
 	}

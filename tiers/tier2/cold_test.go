@@ -25,7 +25,7 @@ func TestCompare_ReachesCountsThatAreOnlyInMemory(t *testing.T) {
 			return reader.Counts(t.Context(), likes.Likes, []likes.Item{item(1)}, nil)[0].N
 		}
 		<-time.After(10 * time.Second)
-		wrong := &store.PreloadItem{Item: item(1), Values: []store.CellValue{{Epoch: old.world.epoch, N: 9}}}
+		wrong := &store.PreloadItem{Item: item(1), Values: []store.CacheValue{{Epoch: old.world.epoch, N: 9}}}
 		reader.ExpectCounts(&store.PreloadQuery{Counters: []likes.Counter{likes.Likes}, Counted: []*store.PreloadItem{wrong}})()
 		require.EqualValues(t, 9, later())
 		_, err := other.Compare(t.Context(), []store.Key{{Counter: likes.Likes, Item: item(1)}}, false)
@@ -64,7 +64,7 @@ func TestLikesOfACachedItemCauseNoReadOfIt(t *testing.T) {
 func watched(d *tier2.Deps, b *batch.Config) {
 	withSets(d, b)
 	p, _ := d.Primary.(countedPrimary)
-	d.Cells = watchedCells{countedCells(p), simtest.Watched{Cells: simtest.Cells{Node: p.Node}}}
+	d.Cache = watchedCells{countedCells(p), simtest.Watched{SharedCache: simtest.SharedCache{Node: p.Node}}}
 }
 
 type watchedCells struct {

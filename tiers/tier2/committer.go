@@ -33,7 +33,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 		if err := s.uncertainCommits.outwait(ctx, len(tx.Writes), func(i int) likes.Edge { return tx.Writes[i].Edge }); err != nil {
 			return err
 		}
-		if !s.primaryGuard.Up() {
+		if !s.primaryBreaker.Up() {
 			return s.spoolWrites(ctx, tx.Writes, out, arrived, time.Time{})
 		}
 		if err := s.raise(ctx, tx.Writes, arrived); err != nil {
@@ -69,19 +69,19 @@ func (s *Service) keepWritten(writes []store.Write, out []store.Written, began t
 		epoch = max(epoch, out[i].Version.Epoch)
 	}
 	s.newEpoch(epoch)
-	b := &sharedcache.Batch{Keys: make([]store.CellKey, 0, len(writes)), Values: make([]store.CellValue, 0, len(writes))}
+	b := &sharedcache.Batch{Keys: make([]store.CacheKey, 0, len(writes)), Values: make([]store.CacheValue, 0, len(writes))}
 	for i := range writes {
 		e := writes[i].Edge
 		if out[i].Erased {
 			s.edges.Drop(e)
 			continue
 		}
-		n := store.CellValue{Epoch: epoch, Version: out[i].Version.N, N: out[i].Count}
+		n := store.CacheValue{Epoch: epoch, Version: out[i].Version.N, N: out[i].Count}
 		if last := len(b.Keys) - 1; last < 0 || store.KeyOf(b.Keys[last]) != store.KeyOf(e) {
-			b.Add(store.CellOf(store.KeyOf(e)), n)
-			s.counts.Truth(store.KeyOf(e), count{CellValue: n, AsOf: began.UnixMicro()}, began)
+			b.Add(store.CacheKeyOf(store.KeyOf(e)), n)
+			s.counts.Truth(store.KeyOf(e), count{CacheValue: n, AsOf: began.UnixMicro()}, began)
 		}
-		state := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(out[i].Clock), N: liked(writes[i].Liked)}, own: true}
+		state := edge{CacheValue: store.CacheValue{Epoch: epoch, Version: int64(out[i].Clock), N: liked(writes[i].Liked)}, own: true}
 		if writes[i].Liked && (!out[i].Was || writes[i].Restarted) {
 			state.since = writes[i].LikedAt.UnixMicro()
 		}
@@ -104,7 +104,7 @@ func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (u
 	if limited && s.spool != nil {
 		until = until.Add(-min(s.timing.spoolReserve, time.Until(until)/2))
 	}
-	err = s.primaryGuard.Do(ctx, func(ctx context.Context) error {
+	err = s.primaryBreaker.Do(ctx, func(ctx context.Context) error {
 		if limited {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithDeadline(ctx, until)
@@ -120,9 +120,9 @@ func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (u
 // the new values from the primary to update the cache. It updates only existing entries, so an import does not fill the
 // cache. If the primary is down, the writes are not spooled, because the sender can retry them.
 func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store.Written) error {
-	dirty := store.Dirty{Keys: make([]store.CellKey, len(tx.Writes))}
+	dirty := store.Dirty{Keys: make([]store.CacheKey, len(tx.Writes))}
 	tx.Dirty = &dirty.ID
-	if err := s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.primary.Commit(ctx, tx, out) }); err != nil {
+	if err := s.primaryBreaker.Do(ctx, func(ctx context.Context) error { return s.primary.Commit(ctx, tx, out) }); err != nil {
 		return err
 	}
 	for i := range tx.Writes {
@@ -147,7 +147,7 @@ func (c committer) Add(ctx context.Context, adds []store.Add, _ *int64, out []st
 	if s.spool == nil {
 		return s.add(ctx, adds, out)
 	}
-	if s.primaryGuard.Up() {
+	if s.primaryBreaker.Up() {
 		if err := s.add(ctx, adds, out); err == nil || !spoolable(err) {
 			return err
 		}
@@ -169,9 +169,9 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 			continue
 		}
 		s.newEpoch(out[i].Version.Epoch)
-		n := store.CellValue{Epoch: out[i].Version.Epoch, Version: out[i].Version.N, N: out[i].Count}
-		s.counts.Truth(adds[i].Key, count{CellValue: n, AsOf: began.UnixMicro()}, began)
-		b.Add(store.CellOf(adds[i].Key), n)
+		n := store.CacheValue{Epoch: out[i].Version.Epoch, Version: out[i].Version.N, N: out[i].Count}
+		s.counts.Truth(adds[i].Key, count{CacheValue: n, AsOf: began.UnixMicro()}, began)
+		b.Add(store.CacheKeyOf(adds[i].Key), n)
 	}
 	s.startUpdate(ctx, row, b, asOf, nil)
 	return nil
@@ -180,7 +180,7 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 // Forget implements [writepath.Store]. No count changes, so the cache needs no
 // update.
 func (c committer) Forget(ctx context.Context, before time.Time, limit int) (n int, err error) {
-	err = c.s.primaryGuard.Do(ctx, func(ctx context.Context) error {
+	err = c.s.primaryBreaker.Do(ctx, func(ctx context.Context) error {
 		n, err = c.s.primary.Forget(ctx, before, limit)
 		return err
 	})

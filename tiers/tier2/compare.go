@@ -16,6 +16,6 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 	if !s.cache.Up() {
 		return reconcile.Cached{Skipped: len(keys)}, nil
 	}
-	found, err := reconcile.Cells{Cache: s.cache, Truth: s.state, Forget: func(k store.CellKey) { s.counts.Drop(store.KeyOf(k)) }}.Compare(ctx, keys, dryRun)
+	found, err := reconcile.SharedCache{Cache: s.cache, Truth: s.state, Forget: func(k store.CacheKey) { s.counts.Drop(store.KeyOf(k)) }}.Compare(ctx, keys, dryRun)
 	return found, cmp.Or(err, s.changes.AnnounceCompared(ctx, keys, dryRun))
 }

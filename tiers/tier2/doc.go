@@ -18,7 +18,7 @@
 //	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → announce → delete rows → poll
 //
 // A cache entry (cell) holds a count or an edge, plus the leases (marks) of operations that are filling it; see
-// [store.Cells]. Committing a batch waits for one round trip to Redis. A cache miss costs four round trips, which
+// [store.SharedCache]. Committing a batch waits for one round trip to Redis. A cache miss costs four round trips, which
 // concurrent reads share (pkg/serving/localcache, [sharedcache.SharedReader]).
 //
 // A commit takes no leases. It updates counts that are already cached, and deletes the entries of its edges. This

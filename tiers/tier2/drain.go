@@ -50,7 +50,7 @@ func (s *Service) readSetRun(ctx context.Context) error {
 	if s.sets == nil {
 		return nil
 	}
-	return s.primaryGuard.Do(ctx, func(ctx context.Context) error {
+	return s.primaryBreaker.Do(ctx, func(ctx context.Context) error {
 		run, err := s.setSource.SetGeneration(ctx)
 		if err == nil {
 			s.setRun.Store(run)
@@ -67,13 +67,13 @@ func (s *Service) pass(ctx context.Context) (total int, err error) {
 	}
 	// Read an arbitrary counter to get the database's epoch. An instance that serves only cache hits and finds no dirty
 	// rows would otherwise never notice a new epoch.
-	someCell := []store.CellKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}
-	if err := s.state(ctx, someCell, make([]store.CellValue, 1)); err != nil {
+	someCell := []store.CacheKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}
+	if err := s.state(ctx, someCell, make([]store.CacheValue, 1)); err != nil {
 		return 0, err
 	}
 	for {
 		var rows []store.Dirty
-		err := s.primaryGuard.Do(ctx, func(ctx context.Context) (err error) {
+		err := s.primaryBreaker.Do(ctx, func(ctx context.Context) (err error) {
 			rows, err = s.primary.Dirty(ctx, s.timing.drainAge, drainRows)
 			return err
 		})
@@ -98,8 +98,8 @@ func (s *Service) pass(ctx context.Context) (total int, err error) {
 // It returns the ids of the fully refreshed rows, and an error if any remain.
 func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
 	counters, edges := sharedcache.DirtyKeys(rows)
-	keys, failed := slices.Concat(counters, edges), make(map[store.CellKey]bool)
-	b := sharedcache.Batch{Values: make([]store.CellValue, min(len(keys), stateKeys))}
+	keys, failed := slices.Concat(counters, edges), make(map[store.CacheKey]bool)
+	b := sharedcache.Batch{Values: make([]store.CacheValue, min(len(keys), stateKeys))}
 	for part := range slices.Chunk(keys, stateKeys) {
 		b.Keys, b.Values = part, b.Values[:len(part)]
 		if err := s.state(ctx, b.Keys, b.Values); err != nil {
@@ -124,8 +124,8 @@ func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int6
 }
 
 // state reads the current values for cache entries from the primary.
-func (s *Service) state(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
-	err := s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.primary.State(ctx, keys, out) })
+func (s *Service) state(ctx context.Context, keys []store.CacheKey, out []store.CacheValue) error {
+	err := s.primaryBreaker.Do(ctx, func(ctx context.Context) error { return s.primary.State(ctx, keys, out) })
 	if err != nil {
 		return err
 	}
@@ -139,5 +139,5 @@ func (s *Service) remove(ctx context.Context, ids []int64) error {
 	if len(ids) == 0 {
 		return nil
 	}
-	return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.primary.Clean(ctx, ids) })
+	return s.primaryBreaker.Do(ctx, func(ctx context.Context) error { return s.primary.Clean(ctx, ids) })
 }

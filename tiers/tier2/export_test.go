@@ -13,8 +13,8 @@ type Timing struct {
 	// Blind, if it is not 0, is how long after its last pass an instance reads the
 	// cache.
 	Blind time.Duration
-	// NearFresh and Board, if not 0, set the in-process cache TTL and how long a fetch may be joined.
-	NearFresh, Board time.Duration
+	// LocalFresh and Board, if not 0, set the in-process cache TTL and how long a fetch may be joined.
+	LocalFresh, Board time.Duration
 	// ReadTimeout, if it is not 0, is what a read waits for the primary.
 	ReadTimeout time.Duration
 	// NoMargin: spooled operations do not step over the clocks' errors.
@@ -33,8 +33,8 @@ func StartTimed(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t Timi
 	if t.Blind != 0 {
 		std.blind = t.Blind
 	}
-	if t.NearFresh != 0 {
-		std.nearFresh = t.NearFresh
+	if t.LocalFresh != 0 {
+		std.localFresh = t.LocalFresh
 	}
 	if t.ReadTimeout != 0 {
 		std.readTimeout = t.ReadTimeout
@@ -66,7 +66,7 @@ func (s *Service) Lag(ctx context.Context) (Lag, error) {
 	if s.spool != nil {
 		l.Spooled = s.spool.Len()
 	}
-	err := s.primaryGuard.Do(ctx, func(ctx context.Context) (err error) {
+	err := s.primaryBreaker.Do(ctx, func(ctx context.Context) (err error) {
 		l.Dirty, l.Oldest, err = s.primary.DirtyRows(ctx, 1000)
 		return err
 	})

@@ -84,7 +84,7 @@ func (p primary) Add(ctx context.Context, adds []store.Add, dirty *int64, answer
 				n := p.counts[a.Key]
 				p.counts[a.Key] = store.CountRow{N: n.N + 1, Version: likes.CountVersion{Epoch: p.epoch, N: n.Version.N + 1}}
 			}
-			row.Keys = append(row.Keys, store.CellKey{Counter: a.Counter, Item: a.Item})
+			row.Keys = append(row.Keys, store.CacheKey{Counter: a.Counter, Item: a.Item})
 			p.history(a.Key, likes.Edge{})
 		}
 		for i, a := range adds {
@@ -144,7 +144,7 @@ func (p primary) Dirty(ctx context.Context, age time.Duration, limit int) (rows 
 	return rows, err
 }
 
-func (p primary) State(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
+func (p primary) State(ctx context.Context, keys []store.CacheKey, out []store.CacheValue) error {
 	return p.step(ctx, "read", func() error {
 		for i, k := range keys {
 			out[i] = p.hold(k)
@@ -154,13 +154,13 @@ func (p primary) State(ctx context.Context, keys []store.CellKey, out []store.Ce
 }
 
 // hold returns the correct value for a cache entry.
-func (w *world) hold(k store.CellKey) store.CellValue {
+func (w *world) hold(k store.CacheKey) store.CacheValue {
 	if k.User == 0 {
 		n := w.counts[store.Key{Counter: k.Counter, Item: k.Item}]
-		return store.CellValue{Epoch: w.epoch, Version: n.Version.N, N: n.N}
+		return store.CacheValue{Epoch: w.epoch, Version: n.Version.N, N: n.N}
 	}
 	r := w.edges[k]
-	return store.CellValue{Epoch: w.epoch, Version: int64(r.Clock), N: simtest.Bit(r.Liked)}
+	return store.CacheValue{Epoch: w.epoch, Version: int64(r.Clock), N: simtest.Bit(r.Liked)}
 }
 
 func (p primary) Clean(ctx context.Context, ids []int64) error {

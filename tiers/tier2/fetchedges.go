@@ -44,7 +44,7 @@ func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, keys []lik
 	var missing []int
 	for i, entry := range s.cache.Get(context.WithoutCancel(ctx), keys) { // the cache has its own timeout
 		if s.edgeUsable(keys[i], entry, began) {
-			out[i].Value = s.edges.Offer(keys[i], edge{CellValue: entry.CellValue}, began)
+			out[i].Value = s.edges.Offer(keys[i], edge{CacheValue: entry.CacheValue}, began)
 			from.Hit++
 		} else {
 			missing = append(missing, i)
@@ -62,15 +62,15 @@ func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, keys []lik
 }
 
 // edgeUsable reports whether an edge's entry in Redis, read at the given time, may be served.
-func (s *Service) edgeUsable(e likes.Edge, entry store.Cell, readAt time.Time) bool {
-	if entry.Err != nil || !entry.Present || entry.Marked || !s.current(entry.CellValue) {
+func (s *Service) edgeUsable(e likes.Edge, entry store.CacheEntry, readAt time.Time) bool {
+	if entry.Err != nil || !entry.Present || entry.Leased || !s.current(entry.CacheValue) {
 		return false
 	}
 	// An edge from before the current generation of the user sets may have been edited by hand since.
-	if clockOf(entry.CellValue).Time().UnixMicro() <= s.setRun.Load() {
+	if clockOf(entry.CacheValue).Time().UnixMicro() <= s.setRun.Load() {
 		return false
 	}
-	return !s.edges.Disputes(e, edge{CellValue: entry.CellValue}, readAt)
+	return !s.edges.Disputes(e, edge{CacheValue: entry.CacheValue}, readAt)
 }
 
 // fetchStored reads edges from the primary into out and the in-process cache. If that fails, it returns their last known states.
@@ -104,7 +104,7 @@ func (s *Service) storedEdges(ctx context.Context, turn fallback.Turn, keys []li
 
 // queryEdges runs the statement that reads edges from the primary, through its circuit breaker.
 func (s *Service) queryEdges(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
-	return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return fallback.ReadEdges(ctx, s.edgeReader, edges, out) })
+	return s.primaryBreaker.Do(ctx, func(ctx context.Context) error { return fallback.ReadEdges(ctx, s.edgeReader, edges, out) })
 }
 
 func edgesOf(rows []likes.Register, epoch likes.Epoch) []edge {
@@ -116,7 +116,7 @@ func edgesOf(rows []likes.Register, epoch likes.Epoch) []edge {
 }
 
 func edgeOf(r likes.Register, epoch likes.Epoch) edge {
-	v := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(r.Clock), N: liked(r.Liked)}}
+	v := edge{CacheValue: store.CacheValue{Epoch: epoch, Version: int64(r.Clock), N: liked(r.Liked)}}
 	if r.Liked {
 		v.since = r.LikedAt.UnixMicro()
 	}

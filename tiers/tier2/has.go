@@ -38,7 +38,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	// The set is final unless a version token or the spool may be newer.
 	now := time.Now()
 	nothingSpooled := s.spool == nil || s.spool.Len() == 0
-	if set != "" && len(seen) == 0 && nothingSpooled && s.current(store.CellValue{Epoch: epoch}) {
+	if set != "" && len(seen) == 0 && nothingSpooled && s.current(store.CacheValue{Epoch: epoch}) {
 		page.AnswerFromSet(set, s.edges.Recent(user, now))
 	}
 
@@ -52,7 +52,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		required, lost := s.requiredClock(seen, e)
 		v, ok := s.inMemory(e, set, epoch, now)
 		switch {
-		case ok && s.current(v.CellValue) && clockOf(v.CellValue) >= required:
+		case ok && s.current(v.CacheValue) && clockOf(v.CacheValue) >= required:
 			page.AnswerFromMemory(i, s.withSpooled(e, v).answer())
 		case required != 0:
 			out[i] = s.answerAtLeast(ctx, e, required, lost, &from)
@@ -66,7 +66,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 
 	memory, redis, database := page.Local(set, loaded)
-	from.Near += memory
+	from.Local += memory
 	from.Hit += redis
 	from.Miss += database
 	s.hooks.read(Edges, from)
@@ -132,7 +132,7 @@ func (s *Service) answerFetched(e likes.Edge, fetched localcache.Answer[edge], f
 	if v.stale {
 		from.Stale++
 	}
-	if cached, ok := s.edges.Fresh(e, time.Now()); ok && v.Before(cached.CellValue) {
+	if cached, ok := s.edges.Fresh(e, time.Now()); ok && v.Before(cached.CacheValue) {
 		v = cached
 	}
 	return s.withSpooled(e, v).answer()
@@ -166,9 +166,9 @@ func (s *Service) answerAtLeast(ctx context.Context, e likes.Edge, required like
 
 	if s.cacheTrusted() && s.cache.Up() {
 		entry := s.cache.Get(ctx, keys)[0]
-		if s.edgeUsable(e, entry, began) && clockOf(entry.CellValue) >= required {
+		if s.edgeUsable(e, entry, began) && clockOf(entry.CacheValue) >= required {
 			from.Hit++
-			return s.edges.Offer(e, edge{CellValue: entry.CellValue}, began).answer()
+			return s.edges.Offer(e, edge{CacheValue: entry.CacheValue}, began).answer()
 		}
 	}
 
@@ -202,7 +202,7 @@ func (s *Service) spooledEdge(e likes.Edge) (edge, bool) {
 		return edge{}, false
 	}
 
-	v := edge{CellValue: store.CellValue{Version: int64(m.Fixed), N: liked(m.Op == likes.Set)}, stale: true}
+	v := edge{CacheValue: store.CacheValue{Version: int64(m.Fixed), N: liked(m.Op == likes.Set)}, stale: true}
 	if m.Op == likes.Set && !m.LikedAt.IsZero() {
 		v.since = m.LikedAt.UnixMicro()
 	}

@@ -71,7 +71,7 @@ func TestHas_ALongHistoryDuringAnOutage(t *testing.T) {
 		<-time.After(5 * time.Second)
 		reader.world.Mu.Lock()
 		clear(reader.world.Redis.Sets)
-		clear(reader.world.Redis.Cells)
+		clear(reader.world.Redis.Entries)
 		reader.world.Mu.Unlock()
 		reader.page(t, 951)
 		<-time.After(5 * time.Second)
@@ -95,7 +95,7 @@ func TestHas_APageWhoseSetIsGoneDeniesNoLikeDuringAnOutage(t *testing.T) {
 		<-time.After(5 * time.Second)
 		reader.world.Mu.Lock()
 		clear(reader.world.Redis.Sets)
-		clear(reader.world.Redis.Cells)
+		clear(reader.world.Redis.Entries)
 		reader.world.Mu.Unlock()
 
 		page := []likes.Item{item(3), item(4), item(5), item(6), item(7)}

@@ -14,8 +14,8 @@ type Hooks struct {
 	Read func(kind string, from Reads)
 	// Degraded is called for n counts or edges that were not read, because the database was busy.
 	Degraded func(kind string, n int)
-	// Told is called after each request that leases or writes n cache entries.
-	Told sharedcache.Observer
+	// CacheWritten is called after each request that leases or writes n cache entries.
+	CacheWritten sharedcache.Observer
 	// Drained is called after every pass over the dirty rows. A nil error means that the pass was complete.
 	Drained func(rows int, took time.Duration, err error)
 	// Spooled is called after n operations were spooled, and Replayed after n left the spool.
@@ -30,9 +30,9 @@ const (
 
 // Reads counts a call's results by source.
 type Reads struct {
-	// The sources are the in-process cache (Near), Redis (Hit), the primary
+	// The sources are the in-process cache (Local), Redis (Hit), the primary
 	// (Miss), and the last known value (Stale). Failed results had no source.
-	Near, Hit, Miss, Stale, Failed int
+	Local, Hit, Miss, Stale, Failed int
 }
 
 func (h *Hooks) read(kind string, r Reads) {

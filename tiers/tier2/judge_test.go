@@ -63,12 +63,12 @@ func (r *run) judgeCount(k *instance, e likes.Edge, c likes.Count, token *simtes
 	}
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
-	got := store.CellValue{Epoch: c.Version.Epoch, Version: c.Version.N, N: c.N}
+	got := store.CacheValue{Epoch: c.Version.Epoch, Version: c.Version.N, N: c.N}
 	since := t0.Add(-bound - r.near)
 	if c.Source == likes.FromStale {
 		since = time.Time{}
 	}
-	ok := slices.ContainsFunc(simtest.Within(r.truth[store.Key{Counter: e.Counter, Item: e.Item}], since, time.Now()), func(v store.CellValue) bool {
+	ok := slices.ContainsFunc(simtest.Within(r.truth[store.Key{Counter: e.Counter, Item: e.Item}], since, time.Now()), func(v store.CacheValue) bool {
 		return v == got || v.Version == 0 && got.Version == 0 && v.N == got.N
 	})
 	if !ok {
@@ -90,12 +90,12 @@ func (r *run) judgeCount(k *instance, e likes.Edge, c likes.Count, token *simtes
 }
 
 // noteAge records how long a returned count had been out of date.
-func (r *run) noteAge(h []simtest.State, got store.CellValue, t0 time.Time, source likes.Source) {
+func (r *run) noteAge(h []simtest.State, got store.CacheValue, t0 time.Time, source likes.Source) {
 	if source == likes.FromStale {
 		return
 	}
 	for i := len(h) - 1; i >= 0; i-- {
-		if h[i].CellValue == got {
+		if h[i].CacheValue == got {
 			if i+1 < len(h) {
 				r.oldest = max(r.oldest, t0.Sub(h[i+1].At))
 			}
@@ -115,7 +115,7 @@ func (r *run) judgeHas(k *instance, e likes.Edge, m likes.Membership, token *sim
 	if m.Stale {
 		since = time.Time{}
 	}
-	lately := slices.ContainsFunc(simtest.Within(r.states[e], since, time.Now()), func(v store.CellValue) bool { return v.N == simtest.Bit(m.Liked) })
+	lately := slices.ContainsFunc(simtest.Within(r.states[e], since, time.Now()), func(v store.CacheValue) bool { return v.N == simtest.Bit(m.Liked) })
 	if !lately && (!m.Stale || !r.spooled(e, m)) {
 		r.Wrong("a membership that was not the truth lately")
 	}
@@ -146,9 +146,9 @@ func (r *run) atRest(ctx context.Context) {
 			r.Wrong("the stored count does not equal the edges")
 		}
 	}
-	for key := range r.Redis.Cells {
-		x := r.At(r.Redis, r.Redis.Cells, key)
-		if x.Value == nil || key.User != 0 && len(x.Marks) > 0 || x.Value.Epoch != r.epoch {
+	for key := range r.Redis.Entries {
+		x := r.At(r.Redis, r.Redis.Entries, key)
+		if x.Value == nil || key.User != 0 && len(x.Leases) > 0 || x.Value.Epoch != r.epoch {
 			continue
 		}
 		switch want := r.hold(key); {

@@ -43,12 +43,12 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, replicated [
 		// Take the newest state from memory, Redis, the replica and the user's set.
 		best, at, found := s.edges.Last(e)
 		offer := func(v edge) {
-			if !found || best.Before(v.CellValue) {
+			if !found || best.Before(v.CacheValue) {
 				best, at, found = v, time.Time{}, true
 			}
 		}
 		if inRedis {
-			offer(edge{CellValue: entry.CellValue})
+			offer(edge{CacheValue: entry.CacheValue})
 		}
 		if replicated != nil {
 			offer(replicated[i])
@@ -59,7 +59,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, replicated [
 
 		needsSet := best.N == 0 || s.isPage(keys) // a single read may keep an old like, but never an old denial
 		last := usersets.LastKnown{
-			Confirmed: replicated != nil || (inRedis && !entry.Marked),
+			Confirmed: replicated != nil || (inRedis && !entry.Leased),
 			At:        at,
 			Own:       s.trustsOwnWrite(best, at),
 			Unwatched: setGone && needsSet && entry.Err == nil,

@@ -111,7 +111,7 @@ func TestADoubtEndsWithItsStatementsTime(t *testing.T) {
 	t.Parallel()
 	simtest.Bubble(t, func(t *testing.T) {
 		r := startRig(t, newWorld(1, "none", intact), 0, func(d *tier2.Deps, b *batch.Config) {
-			d.PrimaryGuard, b.FlushTimeout = limited{d.PrimaryGuard}, 30*time.Second
+			d.PrimaryBreaker, b.FlushTimeout = limited{d.PrimaryBreaker}, 30*time.Second
 		})
 		defer r.close(t)
 		r.like(t, likeOf(2, 2)) // measures the clock

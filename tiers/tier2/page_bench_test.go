@@ -33,9 +33,9 @@ func (table) Dirty(context.Context, time.Duration, int) ([]store.Dirty, error) {
 
 func (table) DirtyRows(context.Context, int) (int, time.Duration, error) { return 0, 0, nil }
 
-func (table) State(_ context.Context, keys []store.CellKey, out []store.CellValue) error {
+func (table) State(_ context.Context, keys []store.CacheKey, out []store.CacheValue) error {
 	for i, k := range keys {
-		out[i] = store.CellValue{Epoch: 1, Version: 1, N: int64(k.Item.ID) % 10_000}
+		out[i] = store.CacheValue{Epoch: 1, Version: 1, N: int64(k.Item.ID) % 10_000}
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func BenchmarkPage(b *testing.B) {
 	}
 	page := `{"items":[` + strings.Join(items, ",") + `]}`
 	for name, fresh := range map[string]time.Duration{"near": time.Second, "cached": 1} {
-		s, err := tier2.StartTimed(tier2.Deps{Primary: table{}, Cells: cells, Clock: clock.New(1)}, tiers.Tier2(), limits, tier2.Hooks{}, tier2.Timing{NearFresh: fresh})
+		s, err := tier2.StartTimed(tier2.Deps{Primary: table{}, Cache: cells, Clock: clock.New(1)}, tiers.Tier2(), limits, tier2.Hooks{}, tier2.Timing{LocalFresh: fresh})
 		require.NoError(b, err)
 		require.Eventually(b, func() bool { l, _ := s.Lag(b.Context()); return !l.Blind }, time.Minute, time.Millisecond)
 		api := apiOver(b, s)

@@ -33,17 +33,17 @@ func (s *Service) CountsFrom(ctx context.Context, copies *localcache.Copies, cou
 	// Serve the counts that the in-process cache has, if they are new enough.
 	var from Reads
 	missing, places := s.counts.Serve(copies, s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
-		if !s.current(v.CellValue) {
+		if !s.current(v.CacheValue) {
 			return false
 		}
-		if len(seen) > 0 && !floorOf(seen, k).satisfiedBy(v.CellValue) {
+		if len(seen) > 0 && !floorOf(seen, k).satisfiedBy(v.CacheValue) {
 			return false
 		}
 		out[i] = answer(v, likes.FromCache)
 		if v.Stored {
 			from.Miss++
 		} else {
-			from.Near++
+			from.Local++
 		}
 		return true
 	})
@@ -88,7 +88,7 @@ func (s *Service) countOf(k store.Key, a localcache.Answer[count], now time.Time
 	default:
 		from.Hit++
 	}
-	if v, ok := s.counts.Fresh(k, now); ok && a.Value.Before(v.CellValue) {
+	if v, ok := s.counts.Fresh(k, now); ok && a.Value.Before(v.CacheValue) {
 		return answer(&v, likes.FromCache)
 	}
 	return answer(&a.Value, source)
@@ -99,9 +99,9 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []localcache
 	began := time.Now()
 	asOf := s.clock.Time()
 	missing := make([]int, 0, len(keys))
-	ask := make([]store.CellKey, len(keys))
+	ask := make([]store.CacheKey, len(keys))
 	for i, k := range keys {
-		ask[i] = store.CellOf(k)
+		ask[i] = store.CacheKeyOf(k)
 	}
 	if s.cacheTrusted() && s.cache.Up() {
 		// The cache has every commit that was at least drainAge old when the last complete scan of the dirty rows began.
@@ -109,7 +109,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []localcache
 		got := s.cache.Get(ctx, ask)
 		for i, v := range got {
 			if s.countUsable(keys[i], v, began) {
-				out[i].Value = s.counts.Offer(keys[i], count{CellValue: v.CellValue, AsOf: then}, began)
+				out[i].Value = s.counts.Offer(keys[i], count{CacheValue: v.CacheValue, AsOf: then}, began)
 			} else {
 				missing = append(missing, i)
 			}
@@ -125,11 +125,11 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []localcache
 // fill takes cache leases, reads the counts from the primary, and caches them. A concurrent caller cannot join a fill
 // that has already started, because a lease must precede its read (rule R2 in doc.go).
 func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error {
-	b := sharedcache.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
+	b := sharedcache.Batch{Keys: make([]store.CacheKey, len(keys)), Values: make([]store.CacheValue, len(keys))}
 	for i, k := range keys {
-		b.Keys[i] = store.CellOf(k)
+		b.Keys[i] = store.CacheKeyOf(k)
 	}
-	var lease sharedcache.Marked
+	var lease sharedcache.Leased
 	if s.cacheTrusted() {
 		lease = s.cache.Mark(ctx, &b)
 	}
@@ -141,7 +141,7 @@ func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error
 	}
 
 	for i, k := range keys {
-		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], AsOf: asOf.UnixMicro()}, began)
+		out[i] = s.counts.Truth(k, count{CacheValue: b.Values[i], AsOf: asOf.UnixMicro()}, began)
 		out[i].Stored = true
 	}
 	if lease.Placed() {
@@ -152,8 +152,8 @@ func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error
 
 // countUsable reports whether a count's cache entry, read at the given time,
 // is usable.
-func (s *Service) countUsable(k store.Key, v store.Cell, at time.Time) bool {
-	return v.Err == nil && v.Present && s.current(v.CellValue) && !s.counts.Disputes(k, count{CellValue: v.CellValue}, at)
+func (s *Service) countUsable(k store.Key, v store.CacheEntry, at time.Time) bool {
+	return v.Err == nil && v.Present && s.current(v.CacheValue) && !s.counts.Disputes(k, count{CacheValue: v.CacheValue}, at)
 }
 
 // countAbove reads a count that satisfies the version tokens. It tries Redis first, then the primary.
@@ -166,7 +166,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 	}
 
 	// Read the count and the tokens' edges together.
-	keys := []store.CellKey{store.CellOf(k)}
+	keys := []store.CacheKey{store.CacheKeyOf(k)}
 	for _, v := range f.edges {
 		if v.Clock != 0 { // views and shares have no clock
 			keys = append(keys, v.Edge)
@@ -175,7 +175,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 	slices.SortFunc(keys[1:], likes.Edge.Compare)
 	edges := slices.Compact(keys[1:]) // several tokens may name the same edge
 	keys = keys[:1+len(edges)]
-	values := make([]store.CellValue, len(keys))
+	values := make([]store.CacheValue, len(keys))
 	ctx, cancel := context.WithTimeout(ctx, s.timing.readTimeout)
 	defer cancel()
 	if err := s.state(ctx, keys, values); err != nil {
@@ -194,7 +194,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 	}
 
 	from.Miss++
-	v := s.counts.Truth(k, count{CellValue: values[0], AsOf: asOf.UnixMicro()}, began)
+	v := s.counts.Truth(k, count{CacheValue: values[0], AsOf: asOf.UnixMicro()}, began)
 	return answer(&v, likes.FromStore)
 }
 
@@ -205,11 +205,11 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, f floor) (count,
 	}
 	began := time.Now()
 	asOf := s.clock.Time().Add(-s.sincePass() - s.timing.drainAge)
-	v := s.cache.Get(ctx, []store.CellKey{store.CellOf(k)})[0]
-	if !s.countUsable(k, v, began) || !f.satisfiedBy(v.CellValue) {
+	v := s.cache.Get(ctx, []store.CacheKey{store.CacheKeyOf(k)})[0]
+	if !s.countUsable(k, v, began) || !f.satisfiedBy(v.CacheValue) {
 		return count{}, false
 	}
-	return s.counts.Offer(k, count{CellValue: v.CellValue, AsOf: asOf.UnixMicro()}, began), true
+	return s.counts.Offer(k, count{CacheValue: v.CacheValue, AsOf: asOf.UnixMicro()}, began), true
 }
 
 func errNotYet(v likes.Version) error {
@@ -218,14 +218,14 @@ func errNotYet(v likes.Version) error {
 
 // lastCached reads counts from Redis, however long ago it was last updated. Their age is unknown.
 func (s *Service) lastCached(ctx context.Context, keys []store.Key) map[store.Key]count {
-	ask := make([]store.CellKey, len(keys))
+	ask := make([]store.CacheKey, len(keys))
 	for i, k := range keys {
-		ask[i] = store.CellOf(k)
+		ask[i] = store.CacheKeyOf(k)
 	}
 	found := map[store.Key]count{}
 	for i, v := range s.cache.Get(ctx, ask) {
 		if v.Err == nil && v.Present {
-			found[keys[i]] = count{CellValue: v.CellValue}
+			found[keys[i]] = count{CacheValue: v.CacheValue}
 		}
 	}
 	return found
@@ -251,9 +251,9 @@ func (s *Service) replicaCounts(ctx context.Context, _ int, keys []store.Key) ma
 	}
 	found := map[store.Key]count{}
 	for i, r := range rows {
-		v := count{CellValue: store.CellValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N}, AsOf: asOf}
+		v := count{CacheValue: store.CacheValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N}, AsOf: asOf}
 		found[keys[i]] = v
-		if last, known := s.counts.Last(keys[i]); !known || last.Before(v.CellValue) {
+		if last, known := s.counts.Last(keys[i]); !known || last.Before(v.CacheValue) {
 			s.counts.Offer(keys[i], v, time.Time{})
 		}
 	}

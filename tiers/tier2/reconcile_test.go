@@ -168,15 +168,15 @@ func (f *falsifier) edges(k store.Key) (n int64, err error) {
 // falsify does one of the ways to an item.
 func (f *falsifier) falsify(round int, k store.Key) {
 	f.t.Helper()
-	cells, key := f.all[round%len(f.all)].cells, []store.CellKey{{Counter: k.Counter, Item: k.Item}}
-	put := func(change func(v *store.CellValue)) {
-		var v [1]store.CellValue
+	cells, key := f.all[round%len(f.all)].cells, []store.CacheKey{{Counter: k.Counter, Item: k.Item}}
+	put := func(change func(v *store.CacheValue)) {
+		var v [1]store.CacheValue
 		require.NoError(f.t, f.all[0].db.State(f.t.Context(), key, v[:]))
 		change(&v[0])
 		errs := make([]error, 1)
-		id := store.MarkID{1, byte(round)}
+		id := store.LeaseID{1, byte(round)}
 		require.NoError(f.t, retry.Do(f.t.Context(), func() error {
-			cells.Mark(f.t.Context(), id, key, errs) // as if it were a writer's
+			cells.TakeLeases(f.t.Context(), id, key, errs) // as if it were a writer's
 			cells.Put(f.t.Context(), id, key, v[:], errs)
 			return errs[0]
 		}))
@@ -191,9 +191,9 @@ func (f *falsifier) falsify(round int, k store.Key) {
 	case 3:
 		f.exec("delete from edges where item_id = $1 and user_id < 1100", k)
 	case 4: // a number that was never true, and newer than all
-		put(func(v *store.CellValue) { v.N, v.Version = 1_000_000, v.Version+1_000_000 })
+		put(func(v *store.CacheValue) { v.N, v.Version = 1_000_000, v.Version+1_000_000 })
 	case 5: // as new as the truth
-		put(func(v *store.CellValue) { v.N += 3 })
+		put(func(v *store.CacheValue) { v.N += 3 })
 	case 6: // the dirty rows are lost
 		f.exec("delete from cache_dirty where $1 > 0", k)
 	case 7:

@@ -25,7 +25,7 @@ func (s *Service) keepLikedAt(ctx context.Context, ops []likes.Mutation) error {
 		}
 	}
 	times, err := fold.RepeatTimes(ops, suspects, func(edges []likes.Edge, out []store.EdgeAt) error {
-		return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.stored.EdgesAt(ctx, "", edges, make([]int, len(edges)), out) })
+		return s.primaryBreaker.Do(ctx, func(ctx context.Context) error { return s.stored.EdgesAt(ctx, "", edges, make([]int, len(edges)), out) })
 	})
 	if err != nil { // hide the error's kind, so that the operations stay in the spool
 		return likes.Errorf(likes.ErrUnavailable, "keep the times of repeated likes: %s", err.Error())

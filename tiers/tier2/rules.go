@@ -27,9 +27,9 @@ type timing struct {
 	// spoolReserve is the part of a batch's timeout that is reserved for spooling in case the commit fails. It covers an
 	// fsync and the wait for the timestamps to pass.
 	spoolReserve time.Duration
-	// nearFresh is the TTL of the in-process cache. A read may also share the result of a running fetch, if that fetch
+	// localFresh is the TTL of the in-process cache. A read may also share the result of a running fetch, if that fetch
 	// began at most this long ago (rule R7 in doc.go). Tests set the board field to override this second limit.
-	nearFresh, board time.Duration
+	localFresh, board time.Duration
 	// clockError is the largest clock error with which an instance may write to the primary. The error depends on the
 	// round-trip time to the primary, and it would take a round trip of 250 ms to exceed the limit.
 	//
@@ -58,7 +58,7 @@ func standard() timing {
 		drainEvery: 500 * time.Millisecond, drainAge: 300 * time.Millisecond, blind: 1500 * time.Millisecond,
 		cleanEvery: 100 * time.Millisecond, recoverEvery: 200 * time.Millisecond,
 		readTimeout: 2 * time.Second, spoolReserve: time.Second,
-		nearFresh: time.Second, clockError: clockError, spoolMargin: 2*clockError + maxBatch*time.Microsecond, spoolWait: 2 * time.Second,
+		localFresh: time.Second, clockError: clockError, spoolMargin: 2*clockError + maxBatch*time.Microsecond, spoolWait: 2 * time.Second,
 		closeBehind: 2 * time.Second, setItems: usersets.MinItems, bulk: 32,
 	}
 }

@@ -37,7 +37,7 @@ func (s *switchable) Up() bool {
 
 func (s *switchable) Do(ctx context.Context, step func(context.Context) error) error {
 	if !s.Up() {
-		return simtest.Away("the backend")
+		return simtest.Down("the backend")
 	}
 	return step(ctx)
 }
@@ -51,7 +51,7 @@ func (s *switchable) set(down bool) {
 // counted counts backend calls and their sizes.
 type counted struct {
 	primary
-	cells simtest.Cells
+	cells simtest.SharedCache
 	mu    sync.Mutex
 	sizes map[string][]int
 	// hangs: the primary takes reads and never answers.
@@ -100,7 +100,7 @@ func (c countedPrimary) Commit(ctx context.Context, tx store.Commit, out []store
 	return c.primary.Commit(ctx, tx, out)
 }
 
-func (c countedPrimary) State(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
+func (c countedPrimary) State(ctx context.Context, keys []store.CacheKey, out []store.CacheValue) error {
 	if err := c.hang(ctx); err != nil {
 		return err
 	}
@@ -124,10 +124,10 @@ func (c countedPrimary) Registers(ctx context.Context, n likes.Counter, u likes.
 
 type countedCells struct{ *counted }
 
-func (c countedCells) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
+func (c countedCells) Get(ctx context.Context, keys []store.CacheKey, out []store.CacheEntry) {
 	if ctx.Err() != nil {
 		for i := range out {
-			out[i] = store.Cell{Err: simtest.Away("the cache")}
+			out[i] = store.CacheEntry{Err: simtest.Down("the cache")}
 		}
 		return
 	}
@@ -135,17 +135,17 @@ func (c countedCells) Get(ctx context.Context, keys []store.CellKey, out []store
 	c.cells.Get(ctx, keys, out)
 }
 
-func (c countedCells) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey, out []error) {
+func (c countedCells) TakeLeases(ctx context.Context, id store.LeaseID, keys []store.CacheKey, out []error) {
 	c.note("mark", len(keys))
-	c.cells.Mark(ctx, id, keys, out)
+	c.cells.TakeLeases(ctx, id, keys, out)
 }
 
-func (c countedCells) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, values []store.CellValue, out []error) {
+func (c countedCells) Put(ctx context.Context, id store.LeaseID, keys []store.CacheKey, values []store.CacheValue, out []error) {
 	c.note("put", len(keys))
 	c.cells.Put(ctx, id, keys, values, out)
 }
 
-func (c countedCells) Drop(ctx context.Context, keys []store.CellKey, out []error) {
+func (c countedCells) Drop(ctx context.Context, keys []store.CacheKey, out []error) {
 	c.cells.Drop(ctx, keys, out)
 }
 
@@ -171,21 +171,21 @@ type standby struct {
 
 func (s *standby) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
 	if s.down {
-		return simtest.Away("the replica")
+		return simtest.Down("the replica")
 	}
 	return s.primary.Counts(ctx, c, items, out)
 }
 
 func (s *standby) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
 	if s.down {
-		return simtest.Away("the replica")
+		return simtest.Down("the replica")
 	}
 	return s.primary.Registers(ctx, c, user, items, out)
 }
 
 func (s *standby) Likers(_ context.Context, c likes.Counter, it likes.Item, after likes.UserID, _ int) ([]likes.Member, error) {
 	if s.down {
-		return nil, simtest.Away("the replica")
+		return nil, simtest.Down("the replica")
 	}
 	return []likes.Member{{Edge: likes.Edge{Counter: c, Item: it, User: after + 7}}}, nil
 }
@@ -206,13 +206,13 @@ func onRig(t *testing.T, spooling bool, test func(t *testing.T, r *rig)) {
 // startRig starts the instance with a number in a world, and waits for its first passes.
 func startRig(t *testing.T, w *world, number uint16, change func(*tier2.Deps, *batch.Config)) *rig {
 	n := w.node(int(number), 0)
-	c := &counted{primary: primary{n}, cells: simtest.Cells{Node: n.Node}, sizes: map[string][]int{}}
+	c := &counted{primary: primary{n}, cells: simtest.SharedCache{Node: n.Node}, sizes: map[string][]int{}}
 	r := &rig{counted: c, world: w, primary: &switchable{}, cache: &switchable{}, kept: &simtest.Spool{}, clock: clock.New(1 + number)}
 	r.kept.Use(n.Node)
 	r.replica = &standby{primary: c.primary, down: true}
 	b := batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: 4 * time.Second}
 	d := tier2.Deps{
-		Primary: countedPrimary{c}, Cells: countedCells{c}, Clock: r.clock, PrimaryGuard: r.primary, CacheGuard: r.cache,
+		Primary: countedPrimary{c}, Cache: countedCells{c}, Clock: r.clock, PrimaryBreaker: r.primary, CacheBreaker: r.cache,
 		Spool: r.kept, Replica: r.replica, ReplicaAsOf: func() time.Time { return r.asOf },
 	}
 	if change != nil {
@@ -226,8 +226,8 @@ func startRig(t *testing.T, w *world, number uint16, change func(*tier2.Deps, *b
 	}}
 	var err error
 	r.Service, err = tier2.Start(d, tiers.Tier2(), tier2.Config{
-		Writes:       writepath.Config{Issue: b, Replay: b, Tally: b, Retention: 24 * time.Hour},
-		NearCounters: 1000, NearBytes: 1 << 20,
+		Writes:        writepath.Config{Issue: b, Replay: b, Tally: b, Retention: 24 * time.Hour},
+		LocalCounters: 1000, LocalBytes: 1 << 20,
 	}, hooks)
 	require.NoError(t, err)
 	<-time.After(4 * time.Second) // the cache is young no more
@@ -298,7 +298,7 @@ func TestApply_OfALargeBatchFillsNothingAndLeavesNothingOld(t *testing.T) {
 		r.Apply(t.Context(), ms)
 		filled()
 		require.Empty(t, r.took()["mark"])
-		require.Len(t, r.world.Redis.Cells, 1, "the count that was cached before")
+		require.Len(t, r.world.Redis.Entries, 1, "the count that was cached before")
 		fresh()
 		count := r.count(t, 1)
 		require.EqualValues(t, 100, count.N)
@@ -338,7 +338,7 @@ func TestCounts_OfAColdHotItemAskTheStoreOnce(t *testing.T) {
 			require.Equal(t, []int{1}, r.took()["state"], "round %d", round)
 			fresh()
 			r.world.Mu.Lock()
-			clear(r.world.Redis.Cells)
+			clear(r.world.Redis.Entries)
 			r.world.Mu.Unlock()
 		}
 	})
@@ -431,8 +431,8 @@ func TestWhatWasRepairedElsewhereIsNotKeptNear(t *testing.T) {
 			shift := func(by int64) {
 				r.world.Mu.Lock()
 				defer r.world.Mu.Unlock()
-				for _, k := range []store.CellKey{counterOf(1), e} {
-					v := r.world.Redis.Cells[k].Value
+				for _, k := range []store.CacheKey{counterOf(1), e} {
+					v := r.world.Redis.Entries[k].Value
 					v.Version, v.N = v.Version+by, v.N-by
 				}
 			}
@@ -610,7 +610,7 @@ func TestPrimaryAway_AnEdgeAtTheEndOfTimeIsRefusedAlone(t *testing.T) {
 	onRig(t, true, func(t *testing.T, r *rig) {
 		r.like(t, likeOf(1, 1)) // measures the clock
 		r.world.Mu.Lock()
-		r.world.Redis.Cells[likeOf(3, 1)] = &simtest.Cell{Value: &store.CellValue{Epoch: 1, Version: int64(likes.MaxClock), N: 1}, Until: time.Now().Add(time.Hour)}
+		r.world.Redis.Entries[likeOf(3, 1)] = &simtest.CacheEntry{Value: &store.CacheValue{Epoch: 1, Version: int64(likes.MaxClock), N: 1}, Until: time.Now().Add(time.Hour)}
 		r.world.Mu.Unlock()
 		r.primary.set(true)
 		out := r.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: likeOf(2, 1)}, {Op: likes.Clear, Edge: likeOf(3, 1)}, {Op: likes.Set, Edge: likeOf(4, 1)}})
@@ -631,8 +631,8 @@ func TestPrimaryHangs_TheCacheHasTheLastKnownValue(t *testing.T) {
 		r.hangs.Store(true)
 		<-time.After(3 * time.Second)
 		r.world.Mu.Lock()
-		r.world.Redis.Cells[counterOf(2)] = &simtest.Cell{Value: &store.CellValue{Epoch: 1, Version: 4, N: 4}, Until: time.Now().Add(time.Hour)}
-		r.world.Redis.Cells[likeOf(3, 3)] = &simtest.Cell{Value: &store.CellValue{Epoch: 1, Version: 4, N: 1}, Until: time.Now().Add(time.Hour)}
+		r.world.Redis.Entries[counterOf(2)] = &simtest.CacheEntry{Value: &store.CacheValue{Epoch: 1, Version: 4, N: 4}, Until: time.Now().Add(time.Hour)}
+		r.world.Redis.Entries[likeOf(3, 3)] = &simtest.CacheEntry{Value: &store.CacheValue{Epoch: 1, Version: 4, N: 1}, Until: time.Now().Add(time.Hour)}
 		r.world.Mu.Unlock()
 		began := time.Now()
 		c := r.count(t, 2)
@@ -646,7 +646,7 @@ func TestPrimaryHangs_TheCacheHasTheLastKnownValue(t *testing.T) {
 	})
 }
 
-func counterOf(n int) store.CellKey { return store.CellKey{Counter: likes.Likes, Item: item(n)} }
+func counterOf(n int) store.CacheKey { return store.CacheKey{Counter: likes.Likes, Item: item(n)} }
 
 func TestPrimaryAway_WithoutASpoolOrAClockNothingIsAccepted(t *testing.T) {
 	t.Parallel()
@@ -680,14 +680,14 @@ func TestHooks_TellWhereReadsCameFrom(t *testing.T) {
 		r.count(t, 1)
 		r.count(t, 2)
 		r.has(t, likeOf(1, 1))
-		want := []tier2.Reads{{Near: 1}, {Hit: 1}, {Miss: 1}, {Hit: 1}}
+		want := []tier2.Reads{{Local: 1}, {Hit: 1}, {Miss: 1}, {Hit: 1}}
 		require.Equal(t, want, slices.Clone(r.reads))
 	})
 }
 
 func TestStart_RefusesLimitsThatAreNone(t *testing.T) {
 	t.Parallel()
-	for _, cfg := range []tier2.Config{{NearCounters: 0, NearBytes: 1 << 20}, {NearCounters: -1, NearBytes: 1 << 20}, {NearCounters: 1000, NearBytes: 1000}, {NearCounters: 1, NearBytes: 1 << 20, NearFresh: 2 * time.Second}} {
+	for _, cfg := range []tier2.Config{{LocalCounters: 0, LocalBytes: 1 << 20}, {LocalCounters: -1, LocalBytes: 1 << 20}, {LocalCounters: 1000, LocalBytes: 1000}, {LocalCounters: 1, LocalBytes: 1 << 20, LocalFresh: 2 * time.Second}} {
 		_, err := tier2.Start(tier2.Deps{}, tiers.Tier2(), cfg, tier2.Hooks{})
 		require.ErrorIs(t, err, likes.ErrInvalid)
 	}
@@ -724,7 +724,7 @@ func TestReplica_AnswersWhileThePrimaryIsAway(t *testing.T) {
 	onRig(t, true, func(t *testing.T, r *rig) {
 		e := likeOf(7, 1)
 		r.like(t, e)
-		flushed := []store.CellKey{{Counter: e.Counter, Item: e.Item}, e}
+		flushed := []store.CacheKey{{Counter: e.Counter, Item: e.Item}, e}
 		r.cells.Drop(t.Context(), flushed, make([]error, 2))
 		r.took()
 		<-time.After(2 * time.Second)

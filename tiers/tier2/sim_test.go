@@ -112,7 +112,7 @@ func (r *run) storeOldLikes() {
 			r.edges[e] = likes.Register{Liked: true, Clock: 1}
 			if n == 0 {
 				stored := r.hold(e)
-				cell := r.At(r.Redis, r.Redis.Cells, e)
+				cell := r.At(r.Redis, r.Redis.Entries, e)
 				cell.Value = &stored
 				cell.ID = r.Redis.ID
 			}
@@ -124,18 +124,18 @@ func (r *run) boot(t *testing.T, n int) {
 	r.lives[n]++
 	k := r.node(n, r.lives[n])
 	d := tier2.Deps{
-		Primary: primary{k}, Cells: simtest.Cells{Node: k.Node}, Clock: clock.New(uint16(n)),
-		PrimaryGuard: &simtest.Guard{Limit: 2 * time.Second}, CacheGuard: &simtest.Guard{Limit: time.Minute},
+		Primary: primary{k}, Cache: simtest.SharedCache{Node: k.Node}, Clock: clock.New(uint16(n)),
+		PrimaryBreaker: &simtest.Breaker{Limit: 2 * time.Second}, CacheBreaker: &simtest.Breaker{Limit: time.Minute},
 	}
 	if r.busy {
 		d.SetSource, d.SetCache = primary{k}, simtest.Sets{Node: k.Node, NoLease: r.broken == noSetLease, NoConfirm: r.broken == missedDrop}
 	}
 	if r.watched {
 		d.SetSource, d.SetCache = primary{k}, simtest.NotedSets{Sets: simtest.Sets{Node: k.Node}}
-		d.Cells = simtest.Watched{Cells: simtest.Cells{Node: k.Node}, NoConfirm: r.broken == unannounced, NoGaps: r.broken == noGaps, NoWait: r.broken == youngLog}
+		d.Cache = simtest.Watched{SharedCache: simtest.SharedCache{Node: k.Node}, NoConfirm: r.broken == unannounced, NoGaps: r.broken == noGaps, NoWait: r.broken == youngLog}
 	}
 	if r.On("bursts") {
-		d.SetSource, d.SetCache, d.Cells = primary{k}, simtest.NotedSets{Sets: simtest.Sets{Node: k.Node}}, k.valuesCache()
+		d.SetSource, d.SetCache, d.Cache = primary{k}, simtest.NotedSets{Sets: simtest.Sets{Node: k.Node}}, k.valuesCache()
 	}
 	if r.On("long") {
 		d.SetSource = simtest.Histories{SetSource: primary{k}}
@@ -147,11 +147,11 @@ func (r *run) boot(t *testing.T, n int) {
 	}
 	b := batch.Config{Lanes: 2, MaxBatch: 8, MaxQueue: 100, FlushTimeout: 4 * time.Second}
 	cfg := tier2.Config{
-		Writes:       writepath.Config{Issue: b, Replay: b, Tally: b, Retention: 24 * time.Hour},
-		NearCounters: 1000, NearBytes: 1 << 20,
+		Writes:        writepath.Config{Issue: b, Replay: b, Tally: b, Retention: 24 * time.Hour},
+		LocalCounters: 1000, LocalBytes: 1 << 20,
 	}
 	if r.On("bursts") && r.Seed%4 < 2 {
-		cfg.NearCounters, cfg.NearItems = 1, 1000 // an item's counts evict each other, and only its record keeps both
+		cfg.LocalCounters, cfg.LocalItems = 1, 1000 // an item's counts evict each other, and only its record keeps both
 	}
 	timing := r.broken.timing(r.near)
 	timing.Busy = r.busy || r.On("long")
@@ -218,9 +218,9 @@ func (r *run) fault(t *testing.T) {
 	case "cut":
 		k.Cut = now.Add(span)
 	case "evict":
-		simtest.Evict(r.Redis.Cells, r.rng.IntN)
+		simtest.Evict(r.Redis.Entries, r.rng.IntN)
 	case "flush":
-		clear(r.Redis.Cells)
+		clear(r.Redis.Entries)
 		r.Redis.Log = nil
 	case "failover", "split":
 		if r.rng.IntN(2) == 0 {

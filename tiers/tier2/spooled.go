@@ -54,7 +54,7 @@ func (s *Service) raise(ctx context.Context, writes []store.Write, arrived time.
 
 	e, ok := s.clock.Bound()
 	if !ok || e > s.timing.clockError {
-		err := s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.clock.Measure(ctx, s.primary.Now) })
+		err := s.primaryBreaker.Do(ctx, func(ctx context.Context) error { return s.clock.Measure(ctx, s.primary.Now) })
 		if err != nil {
 			return likes.Errorf(likes.ErrUnavailable, "the clock is not known well enough to order operations: %w", err)
 		}
@@ -177,7 +177,7 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 // clocksToExceed returns each edge's newest clock in the spool, or in the caches if it is in the future. It returns 0 for
 // other edges. An ordinary clock in the caches is either below the write's own, or belongs to a later click.
 func (s *Service) clocksToExceed(ctx context.Context, writes []store.Write) []likes.Clock {
-	keys := make([]store.CellKey, len(writes))
+	keys := make([]store.CacheKey, len(writes))
 	for i := range writes {
 		keys[i] = writes[i].Edge
 	}
@@ -188,10 +188,10 @@ func (s *Service) clocksToExceed(ctx context.Context, writes []store.Write) []li
 	known := make([]likes.Clock, len(writes))
 	for i, k := range keys {
 		if v := cached[i]; v.Err == nil && v.Present {
-			known[i] = clockOf(v.CellValue)
+			known[i] = clockOf(v.CacheValue)
 		}
 		if v, _, ok := s.edges.Last(k); ok {
-			known[i] = max(known[i], clockOf(v.CellValue))
+			known[i] = max(known[i], clockOf(v.CacheValue))
 		}
 		if known[i] <= newestOrdinary {
 			known[i] = 0
@@ -208,7 +208,7 @@ func (s *Service) spoolAdds(ctx context.Context, adds []store.Add, out []store.A
 	defer func() { s.spooled(len(adds), err) }()
 	ms := make([]likes.Mutation, len(adds))
 	for i, a := range adds {
-		ms[i] = likes.Mutation{Op: likes.Add, Edge: store.CellOf(a.Key), Event: a.Event}
+		ms[i] = likes.Mutation{Op: likes.Add, Edge: store.CacheKeyOf(a.Key), Event: a.Event}
 	}
 	if err := s.spool.Append(ctx, ms); err != nil {
 		return err
@@ -230,7 +230,7 @@ func (s *Service) spooled(n int, err error) {
 // later than the spooled ones.
 func (s *Service) replaySpool(ctx context.Context) {
 	if s.spool != nil {
-		spool.Replay(ctx, s.spool, s.timing.recoverEvery, s.primaryGuard.Up, s.replay, s.hooks.Replayed)
+		spool.Replay(ctx, s.spool, s.timing.recoverEvery, s.primaryBreaker.Up, s.replay, s.hooks.Replayed)
 	}
 }
 

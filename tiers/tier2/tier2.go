@@ -26,7 +26,7 @@ import (
 // Deps holds an instance's dependencies. The caller must close them.
 type Deps struct {
 	Primary Primary
-	Cells   store.Cells
+	Cache   store.SharedCache
 	Clock   *clock.Clock
 	// SetCache, if not nil, caches the edges of each active user. SetSource reads those edges from the primary. If one
 	// instance has a SetCache, all instances that use the same database must have one.
@@ -40,8 +40,8 @@ type Deps struct {
 	// commits, or the zero time if unknown. While that is recent, listings
 	// without a version token use the replica.
 	ReplicaAsOf func() time.Time
-	// PrimaryGuard and CacheGuard are optional circuit breakers.
-	PrimaryGuard, CacheGuard breaker.Breaker
+	// PrimaryBreaker and CacheBreaker are optional circuit breakers.
+	PrimaryBreaker, CacheBreaker breaker.Breaker
 	// Stored, if set, reads the primary's edges, so that a spooled repeat of a like keeps its time.
 	Stored edgeReader
 }
@@ -49,16 +49,16 @@ type Deps struct {
 // Config holds the limits of an instance.
 type Config struct {
 	Writes writepath.Config
-	// NearCounters limits the counters in the in-process cache. NearBytes limits its memory, including overhead; edges
+	// LocalCounters limits the counters in the in-process cache. LocalBytes limits its memory, including overhead; edges
 	// get the space that counters do not use.
-	NearCounters int
-	NearBytes    int64
-	// NearFresh is the TTL of the in-process cache. Its default and maximum are
+	LocalCounters int
+	LocalBytes    int64
+	// LocalFresh is the TTL of the in-process cache. Its default and maximum are
 	// one second.
-	NearFresh time.Duration
-	// NearItems is the number of items whose counts are kept until they change, unless NearFresh is below its maximum. It
-	// defaults to NearCounters.
-	NearItems int
+	LocalFresh time.Duration
+	// LocalItems is the number of items whose counts are kept until they change, unless LocalFresh is below its maximum. It
+	// defaults to LocalCounters.
+	LocalItems int
 }
 
 // Service is an instance of tier 2.
@@ -68,25 +68,25 @@ type Service struct {
 	hooks    Hooks
 	timing   timing
 
-	primary      Primary
-	stored       edgeReader
-	cache        *sharedcache.Cache
-	clock        *clock.Clock
-	spool        spool.Queue
-	replica      Replica
-	replicaAsOf  func() time.Time
-	primaryGuard breaker.Breaker
-	counts       *localcache.Counts
-	changes      *sharedcache.ChangeLog
-	watches      bool // whether counts are kept until they change
-	edges        *localcache.Cache[likes.Edge, edge]
-	countFlights *localcache.Flights[store.Key, count]
-	edgeFlights  *localcache.Flights[likes.Edge, edge]
-	sets         *usersets.Cache
-	setSource    store.SetSource
-	edgeReader   store.RegisterReader
-	countReads   *fallback.Counts
-	edgeReads    *fallback.Queue[likes.Edge, likes.Register]
+	primary        Primary
+	stored         edgeReader
+	cache          *sharedcache.Cache
+	clock          *clock.Clock
+	spool          spool.Queue
+	replica        Replica
+	replicaAsOf    func() time.Time
+	primaryBreaker breaker.Breaker
+	counts         *localcache.Counts
+	changes        *sharedcache.ChangeLog
+	watches        bool // whether counts are kept until they change
+	edges          *localcache.Cache[likes.Edge, edge]
+	countFlights   *localcache.Flights[store.Key, count]
+	edgeFlights    *localcache.Flights[likes.Edge, edge]
+	sets           *usersets.Cache
+	setSource      store.SetSource
+	edgeReader     store.RegisterReader
+	countReads     *fallback.Counts
+	edgeReads      *fallback.Queue[likes.Edge, likes.Register]
 
 	epoch            atomic.Int64 // the newest epoch seen from a primary
 	seen             atomic.Int64 // start of the last complete scan of dirty rows, in nanoseconds after s.started
@@ -108,7 +108,7 @@ func Start(d Deps, contract likes.Contract, cfg Config, hooks Hooks) (*Service, 
 }
 
 func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (*Service, error) {
-	fresh, err := localcache.FreshFor(cfg.NearFresh, t.nearFresh)
+	fresh, err := localcache.FreshFor(cfg.LocalFresh, t.localFresh)
 	if err != nil {
 		return nil, err
 	}
@@ -117,18 +117,18 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s := &Service{
 		contract: contract, hooks: hooks, timing: t, started: time.Now(), clock: d.Clock, spool: d.Spool,
 		primary: d.Primary, stored: d.Stored, replica: d.Replica, replicaAsOf: d.ReplicaAsOf,
-		cache:        sharedcache.New(d.Cells, d.CacheGuard, hooks.Told),
-		countFlights: localcache.NewFlights[store.Key, count](joinFor),
-		edgeFlights:  localcache.NewFlights[likes.Edge, edge](joinFor),
-		primaryGuard: breaker.OrTrusted(d.PrimaryGuard),
+		cache:          sharedcache.New(d.Cache, d.CacheBreaker, hooks.CacheWritten),
+		countFlights:   localcache.NewFlights[store.Key, count](joinFor),
+		edgeFlights:    localcache.NewFlights[likes.Edge, edge](joinFor),
+		primaryBreaker: breaker.OrTrusted(d.PrimaryBreaker),
 	}
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
 	s.cleaner.wake = make(chan struct{}, 1)
 
 	// Open the readers of users' edges.
-	database := usersets.Database{Edges: d.SetSource, Guard: s.primaryGuard.Do}
+	database := usersets.Database{Edges: d.SetSource, Guard: s.primaryBreaker.Do}
 	source := usersets.Source{Whole: database.Read, Items: new(usersets.Lister).In(database), Some: s.queryEdges}
-	s.sets = usersets.New(d.SetCache, d.CacheGuard, source)
+	s.sets = usersets.New(d.SetCache, d.CacheBreaker, source)
 	s.setSource = d.SetSource
 	s.edgeReader = d.Primary
 	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapper around Primary would hide its store.MixedReader methods
@@ -136,15 +136,15 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	}
 
 	// Open the in-process caches.
-	recent, edges, err := localcache.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, localcache.OlderCount, olderEdge)
+	recent, edges, err := localcache.Pair[store.Key, likes.Edge](cfg.LocalCounters, cfg.LocalBytes, fresh, localcache.OlderCount, olderEdge)
 	if err != nil {
 		return nil, err
 	}
 	s.edges = edges
-	s.counts = localcache.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters))
+	s.counts = localcache.NewCounts(recent, cmp.Or(cfg.LocalItems, cfg.LocalCounters))
 	s.counts.UseValues(d.Clock.Time)
-	s.changes = sharedcache.ChangeLogOf(d.Cells, d.CacheGuard)
-	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
+	s.changes = sharedcache.ChangeLogOf(d.Cache, d.CacheBreaker)
+	s.watches = s.changes != nil && s.sets != nil && fresh == t.localFresh
 
 	s.openFallbacks()
 	if s.path, err = writepath.Start(committer{s}, d.Clock, cfg.Writes, hooks.Hooks); err != nil {
@@ -165,7 +165,7 @@ func (s *Service) openFallbacks() {
 		Memory: s.counts, Databases: 1, Home: func(likes.Item) int { return 0 },
 		Cached: s.cached, LastCached: s.lastCached, Replicated: s.replicaCounts,
 		Stored:   func(ctx context.Context, _ int, keys []store.Key, out []count) error { return s.fill(ctx, keys, out) },
-		Current:  func(_ int, v store.CellValue) bool { return s.current(v) },
+		Current:  func(_ int, v store.CacheValue) bool { return s.current(v) },
 		Now:      func() time.Time { return s.clock.Time().Add(s.timing.clockError) },
 		Strained: s.strained, Staleness: s.contract.CountStaleness, Timeout: s.timing.readTimeout,
 		Degraded: func(n int) { s.hooks.degraded(Counters, n) },
@@ -180,7 +180,7 @@ func (s *Service) Close(ctx context.Context) error {
 	s.awaitUpdates(ctx)
 	s.stop()
 	s.workers.Wait()
-	if s.primaryGuard.Up() {
+	if s.primaryBreaker.Up() {
 		s.cleanQueued(ctx)
 	}
 	return err
@@ -246,12 +246,12 @@ func (g guarded) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID
 }
 
 func (g guarded) list(ctx context.Context, page func(context.Context, listing.Store) ([]likes.Member, error)) (ms []likes.Member, err error) {
-	if g.s.closeBehind() && !listing.IsExact(ctx) && g.s.primaryGuard.Up() {
+	if g.s.closeBehind() && !listing.IsExact(ctx) && g.s.primaryBreaker.Up() {
 		if ms, err = page(ctx, g.s.replica); !errors.Is(err, likes.ErrUnavailable) {
 			return ms, err
 		}
 	}
-	err = g.s.primaryGuard.Do(ctx, func(ctx context.Context) error {
+	err = g.s.primaryBreaker.Do(ctx, func(ctx context.Context) error {
 		ms, err = page(ctx, g.s.primary)
 		return err
 	})
@@ -294,4 +294,4 @@ func (s *Service) newEpoch(e likes.Epoch) {
 }
 
 // current reports whether v belongs to the newest known epoch. A value from an older epoch may reflect lost commits.
-func (s *Service) current(v store.CellValue) bool { return int64(v.Epoch) >= s.epoch.Load() }
+func (s *Service) current(v store.CacheValue) bool { return int64(v.Epoch) >= s.epoch.Load() }

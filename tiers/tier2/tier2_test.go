@@ -50,7 +50,7 @@ func TestConformanceUnderFaults(t *testing.T) {
 	tiertest.RunFaults(t, onTier2(fleet{spools: true, breaks: true}))
 }
 
-// nearFresh is short, or the suites, which settle after every other step, would wait
+// localFresh is short, or the suites, which settle after every other step, would wait
 // for a second each time.
 const nearFresh = 50 * time.Millisecond
 
@@ -63,7 +63,7 @@ var limits = tier2.Config{
 
 		Retention: 24 * time.Hour, Spread: true,
 	},
-	NearCounters: 10_000, NearBytes: 8 << 20,
+	LocalCounters: 10_000, LocalBytes: 8 << 20,
 }
 
 // process is one instance with what it opened.
@@ -108,8 +108,8 @@ func (f fleet) start(tb testing.TB, n int) *process {
 	p.cells, err = redis.Open(ctx, cfg)
 	require.NoError(tb, err)
 	d := tier2.Deps{
-		Primary: p.db, Cells: p.cells, SetSource: p.db, SetCache: p.cells, Clock: clock.New(uint16(n)),
-		PrimaryGuard: &simtest.Guard{Limit: f.within(3 * time.Second)}, CacheGuard: &simtest.Guard{Limit: f.within(time.Second)},
+		Primary: p.db, Cache: p.cells, SetSource: p.db, SetCache: p.cells, Clock: clock.New(uint16(n)),
+		PrimaryBreaker: &simtest.Breaker{Limit: f.within(3 * time.Second)}, CacheBreaker: &simtest.Breaker{Limit: f.within(time.Second)},
 	}
 	if f.spools {
 		p.spool, err = spool.Open(ctx, filepath.Join(f.dir, fmt.Sprint(n), "spool.db"),
@@ -126,7 +126,7 @@ func (f fleet) start(tb testing.TB, n int) *process {
 	for _, b := range []*batch.Config{&own.Writes.Issue, &own.Writes.Replay, &own.Writes.Tally} {
 		b.FlushTimeout = f.within(b.FlushTimeout)
 	}
-	p.Service, err = tier2.StartTimed(d, tiers.Tier2(), own, f.hooks, tier2.Timing{NearFresh: nearFresh, ReadTimeout: f.within(2 * time.Second)})
+	p.Service, err = tier2.StartTimed(d, tiers.Tier2(), own, f.hooks, tier2.Timing{LocalFresh: nearFresh, ReadTimeout: f.within(2 * time.Second)})
 	require.NoError(tb, err)
 	return p
 }

@@ -51,7 +51,7 @@ type cleaner struct {
 type bulk struct {
 	rows   []int64
 	counts []localcache.Change
-	edges  []store.CellKey
+	edges  []store.CacheKey
 }
 
 // add queues a transaction. Its row is 0 if it must not be deleted. If the queue is full, a later scan does the work instead.
@@ -126,7 +126,7 @@ func (s *Service) cleanQueued(ctx context.Context) {
 
 // newestCounts returns the newest value of each changed counter, in key order.
 func newestCounts(changes []localcache.Change) (counts sharedcache.Batch) {
-	newest := make(map[store.Key]store.CellValue, len(changes))
+	newest := make(map[store.Key]store.CacheValue, len(changes))
 	for _, c := range changes {
 		if old, ok := newest[c.Key]; !ok || old.Before(c.Value) {
 			newest[c.Key] = c.Value
@@ -134,18 +134,18 @@ func newestCounts(changes []localcache.Change) (counts sharedcache.Batch) {
 	}
 
 	for _, k := range slices.SortedFunc(maps.Keys(newest), store.Key.Compare) {
-		counts.Add(store.CellOf(k), newest[k])
+		counts.Add(store.CacheKeyOf(k), newest[k])
 	}
 	return counts
 }
 
 // fillWritten adds written counts and edges to the cache, for other instances and for an outage of the primary.
-func (s *Service) fillWritten(ctx context.Context, keys []store.CellKey) {
+func (s *Service) fillWritten(ctx context.Context, keys []store.CacheKey) {
 	ctx, cancel := context.WithTimeout(ctx, s.timing.readTimeout)
 	defer cancel()
 	slices.SortFunc(keys, likes.Edge.Compare)
 	b := sharedcache.Batch{Keys: slices.Compact(keys)}
-	b.Values = make([]store.CellValue, len(b.Keys))
+	b.Values = make([]store.CacheValue, len(b.Keys))
 	if lease := s.cache.Mark(ctx, &b); lease.Placed() && s.state(ctx, b.Keys, b.Values) == nil {
 		s.cache.Put(ctx, lease, &b)
 	}

@@ -127,7 +127,7 @@ func TestHas_ALikeJustBeforeAnOutageIsNotDenied(t *testing.T) {
 		}
 		<-time.After(10 * time.Second)
 		old.world.Mu.Lock()
-		delete(old.world.Redis.Cells, e) // the writer had no time to fill it
+		delete(old.world.Redis.Entries, e) // the writer had no time to fill it
 		old.world.Mu.Unlock()
 		require.ErrorIs(t, reader.Has(t.Context(), e.Counter, e.User, []likes.Item{e.Item}, nil)[0].Err, likes.ErrUnavailable)
 		require.True(t, writer.has(t, e).Liked)
@@ -156,7 +156,7 @@ func TestHas_AnOldUnlikeDoesNotDenyAnotherInstancesLike(t *testing.T) {
 		}
 		<-time.After(10 * time.Second)
 		old.world.Mu.Lock()
-		clear(old.world.Redis.Cells) // evicted
+		clear(old.world.Redis.Entries) // evicted
 		old.world.Mu.Unlock()
 
 		got := first.Has(t.Context(), likes.Likes, 7, []likes.Item{likedAgain.Item, justUnliked.Item}, nil)

@@ -14,19 +14,19 @@ type count = localcache.Count
 
 // edge is an edge in the in-process cache.
 type edge struct {
-	store.CellValue
+	store.CacheValue
 	since int64 // when the like began, in microseconds since 1970; 0 if unknown
 	stale bool
 	own   bool // this instance has committed it
 }
 
-func olderEdge(a, b edge) bool { return a.YieldsTo(b.CellValue, true) }
+func olderEdge(a, b edge) bool { return a.YieldsTo(b.CacheValue, true) }
 
 // gone is the version of an edge whose user is erased.
 const gone = math.MaxInt64
 
 // clockOf returns a cached edge's clock, or 0 if its user is erased.
-func clockOf(v store.CellValue) likes.Clock {
+func clockOf(v store.CacheValue) likes.Clock {
 	if v.Version == gone {
 		return 0
 	}
@@ -45,7 +45,7 @@ func answer(c *count, source likes.Source) likes.Count {
 }
 
 func (e edge) answer() likes.Membership {
-	m := likes.Membership{Liked: e.N != 0, Clock: clockOf(e.CellValue), Stale: e.stale}
+	m := likes.Membership{Liked: e.N != 0, Clock: clockOf(e.CacheValue), Stale: e.stale}
 	if m.Liked && e.since != 0 {
 		m.LikedAt = time.UnixMicro(e.since).UTC()
 	}
@@ -57,7 +57,7 @@ type floor struct {
 	// asked means that the request has a version token for the item.
 	asked bool
 	// value holds the required epoch and the minimum version.
-	value store.CellValue
+	value store.CacheValue
 	// edges holds the tokens that lack the version of a count. Such tokens come from tier 1, replays and spooled
 	// operations. They can be checked only by reading the edge's timestamp from the primary.
 	edges []likes.Version
@@ -75,7 +75,7 @@ func floorOf(seen []likes.Version, k store.Key) (f floor) {
 			f.edges = append(f.edges, v)
 			continue
 		}
-		if asked := (store.CellValue{Epoch: v.Epoch, Version: mark}); f.value.Before(asked) {
+		if asked := (store.CacheValue{Epoch: v.Epoch, Version: mark}); f.value.Before(asked) {
 			f.value = asked
 		}
 	}
@@ -94,6 +94,6 @@ func parseMark(m likes.Mark) (n int64, ok bool) {
 
 // satisfiedBy reports whether the cached value v is known to have at least the version that f requires. A value from another
 // epoch cannot be compared, so it does not qualify.
-func (f floor) satisfiedBy(v store.CellValue) bool {
+func (f floor) satisfiedBy(v store.CacheValue) bool {
 	return !f.asked || len(f.edges) == 0 && v.Epoch == f.value.Epoch && v.Version >= f.value.Version
 }

@@ -110,7 +110,7 @@ func (r *run) deleteViews(ctx context.Context, item likes.Item) {
 	}
 	r.Mu.Lock()
 	delete(r.counts, key)
-	delete(r.Redis.Cells, store.CellOf(key))
+	delete(r.Redis.Entries, store.CacheKeyOf(key))
 	r.history(key, likes.Edge{})
 	r.Ops = slices.DeleteFunc(r.Ops, func(o *simtest.Op) bool { return store.KeyOf(o.Edge) == key })
 	r.Mu.Unlock()
@@ -128,11 +128,11 @@ type valuesCache struct {
 	of *node
 }
 
-func (k *node) valuesCache() store.Cells {
-	return valuesCache{simtest.Watched{Cells: simtest.Cells{Node: k.Node}, NoFallback: k.broken == noFallback}, k}
+func (k *node) valuesCache() store.SharedCache {
+	return valuesCache{simtest.Watched{SharedCache: simtest.SharedCache{Node: k.Node}, NoFallback: k.broken == noFallback}, k}
 }
 
-func (c valuesCache) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
+func (c valuesCache) Get(ctx context.Context, keys []store.CacheKey, out []store.CacheEntry) {
 	c.Watched.Get(ctx, keys, out)
 	c.slowly("get", .7)
 }
@@ -146,7 +146,7 @@ func (c valuesCache) slowly(kind string, chance float64) {
 	}
 }
 
-func (c valuesCache) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, values []store.CellValue, out []error) {
+func (c valuesCache) Put(ctx context.Context, id store.LeaseID, keys []store.CacheKey, values []store.CacheValue, out []error) {
 	if c.of.broken != announceFirst || !c.Chance("put", 1) {
 		c.Watched.Put(ctx, id, keys, values, out)
 		return
@@ -158,7 +158,7 @@ func (c valuesCache) Put(ctx context.Context, id store.MarkID, keys []store.Cell
 func (c valuesCache) Announce(ctx context.Context, keys []store.Key) error {
 	if c.of.broken == deletionValue && len(keys) == 1 {
 		c.of.Mu.Lock()
-		keys = localcache.Announcement([]localcache.Change{{Key: keys[0], Value: c.of.hold(store.CellOf(keys[0])), Read: time.Now()}})
+		keys = localcache.Announcement([]localcache.Change{{Key: keys[0], Value: c.of.hold(store.CacheKeyOf(keys[0])), Read: time.Now()}})
 		c.of.Mu.Unlock()
 	}
 	if !store.IsPassing(ctx) {

@@ -35,7 +35,7 @@ const (
 )
 
 func (v variant) timing(near time.Duration) tier2.Timing {
-	t := tier2.Timing{NearFresh: near, NoMargin: v == noMargin}
+	t := tier2.Timing{LocalFresh: near, NoMargin: v == noMargin}
 	if v == noWatch {
 		t.Blind = time.Hour
 	}

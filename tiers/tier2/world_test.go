@@ -73,7 +73,7 @@ func (w *world) node(n, life int) *node {
 // reach returns nil if the primary can be asked.
 func (k *node) reach() error {
 	if k.Dead.Load() || time.Now().Before(k.away) || time.Now().Before(k.world.away) {
-		return simtest.Away("the primary")
+		return simtest.Down("the primary")
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (k *node) stray(ctx context.Context, late time.Duration, do func() error) e
 		}
 	})
 	if k.broken == noFence {
-		return simtest.Away("the primary")
+		return simtest.Down("the primary")
 	}
 	return likes.Errorf(likes.ErrUncertain, "the connection was lost")
 }
@@ -123,16 +123,16 @@ func (k *node) stray(ctx context.Context, late time.Duration, do func() error) e
 // history records a counter's and an edge's state after a transaction.
 func (w *world) history(key store.Key, e likes.Edge) {
 	now, row := time.Now(), w.counts[key]
-	if h := w.truth[key]; len(h) == 0 || h[len(h)-1].CellValue != value(row) {
-		w.truth[key] = append(h, simtest.State{At: now, CellValue: value(row)})
+	if h := w.truth[key]; len(h) == 0 || h[len(h)-1].CacheValue != value(row) {
+		w.truth[key] = append(h, simtest.State{At: now, CacheValue: value(row)})
 	}
 	if e.User != 0 {
 		r := w.edges[e]
-		v := store.CellValue{Epoch: w.epoch, Version: int64(r.Clock), N: simtest.Bit(r.Liked)}
-		w.states[e] = append(w.states[e], simtest.State{At: now, CellValue: v})
+		v := store.CacheValue{Epoch: w.epoch, Version: int64(r.Clock), N: simtest.Bit(r.Liked)}
+		w.states[e] = append(w.states[e], simtest.State{At: now, CacheValue: v})
 	}
 }
 
-func value(r store.CountRow) store.CellValue {
-	return store.CellValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N}
+func value(r store.CountRow) store.CacheValue {
+	return store.CacheValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N}
 }

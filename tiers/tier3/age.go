@@ -45,8 +45,8 @@ type freshness struct {
 }
 
 // databaseFreshness captures the freshness bound for a database read. Call it before the read.
-func (s *Service) databaseFreshness(cluster, group int) freshness {
-	return freshness{s.inBothLogs(s.passed()), s.furthest(cluster, group, s.beats[cluster].polled)}
+func (s *Service) databaseFreshness(database, group int) freshness {
+	return freshness{s.inBothLogs(s.passed()), s.furthest(database, group, s.heartbeats[database].polled)}
 }
 
 // Applied returns a time up to which all partitions are applied to all databases. It is zero if that is unknown.
@@ -68,8 +68,8 @@ func (s *Service) inBothLogs(at int64) int64 {
 }
 
 // furthest returns a group's progress from the heartbeats or from the given polls, whichever is further.
-func (s *Service) furthest(cluster, group int, polled []atomic.Pointer[progress]) *progress {
-	applied, p := s.progressOf(cluster, group), s.slowest(polled, group)
+func (s *Service) furthest(database, group int, polled []atomic.Pointer[progress]) *progress {
+	applied, p := s.progressOf(database, group), s.slowest(polled, group)
 	if p != nil && p.after(applied) {
 		return p
 	}
@@ -77,22 +77,22 @@ func (s *Service) furthest(cluster, group int, polled []atomic.Pointer[progress]
 }
 
 // edgeLag returns how far the stored edges of a group of partitions may be behind the log. It is decades if that is unknown.
-func (s *Service) edgeLag(cluster, group int) time.Duration {
+func (s *Service) edgeLag(database, group int) time.Duration {
 	asOf := int64(0)
-	if p := s.furthest(cluster, group, s.beats[cluster].polledEdges); p != nil && int64(p.epoch) >= s.beats[cluster].epoch.Load() {
+	if p := s.furthest(database, group, s.heartbeats[database].polledEdges); p != nil && int64(p.epoch) >= s.heartbeats[database].epoch.Load() {
 		asOf = s.inBothLogs(p.at)
 	}
 	return s.latest().Sub(time.UnixMicro(asOf))
 }
 
 // cacheFreshness is like databaseFreshness, but for a read from the cache.
-func (s *Service) cacheFreshness(cluster, group int) freshness {
-	return freshness{s.told(cluster, group).UnixMicro(), s.slowest(s.beats[cluster].published, group)}
+func (s *Service) cacheFreshness(database, group int) freshness {
+	return freshness{s.told(database, group).UnixMicro(), s.slowest(s.heartbeats[database].published, group)}
 }
 
 // asOf returns a time such that the count v includes every record acknowledged before that time. It returns 0 if no such
 // time is known.
-func (s *Service) asOf(before freshness, group int, v store.CellValue) (at int64) {
+func (s *Service) asOf(before freshness, group int, v store.CacheValue) (at int64) {
 	if s.Stripes == 0 {
 		at = s.ends.before(group, v.Version)
 	}
@@ -163,7 +163,7 @@ func (s *Service) watchLog(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		if late := s.lateDatabases(); len(late) > 0 && s.LogGuard.Up() {
+		if late := s.lateDatabases(); len(late) > 0 && s.LogBreaker.Up() {
 			s.pollLogEnds(ctx)
 			s.pollProgress(ctx, late)
 		}
@@ -179,7 +179,7 @@ func (s *Service) pollLogEnds(ctx context.Context) {
 	}
 	var bounds []store.LogBounds
 	at := s.passed()
-	err := s.LogGuard.Do(ctx, func(ctx context.Context) (err error) {
+	err := s.LogBreaker.Do(ctx, func(ctx context.Context) (err error) {
 		bounds, err = s.reachableBounds(ctx)
 		return err
 	})
@@ -189,14 +189,14 @@ func (s *Service) pollLogEnds(ctx context.Context) {
 }
 
 // pollProgress asks some databases how far they have applied the log.
-func (s *Service) pollProgress(ctx context.Context, clusters []int) {
+func (s *Service) pollProgress(ctx context.Context, databases []int) {
 	ctx, cancel := context.WithTimeout(store.Passing(ctx), s.timing.learn)
 	defer cancel()
 	_ = s.each(func(c int) error { // on failure, the progress from earlier polls stays in use
-		if !slices.Contains(clusters, c) {
+		if !slices.Contains(databases, c) {
 			return nil
 		}
-		return s.on(ctx, c, func(ctx context.Context, db Database) error {
+		return s.on(ctx, c, func(ctx context.Context, db Store) error {
 			epoch, err := epochOf(ctx, db, s.Topic, s.layout) // read the epoch first, since a new epoch can rewind offsets
 			if err != nil {
 				return err
@@ -205,9 +205,9 @@ func (s *Service) pollProgress(ctx context.Context, clusters []int) {
 			if err != nil {
 				return err
 			}
-			of := &s.beats[c]
+			of := &s.heartbeats[c]
 			s.ends.date(of.polled, epoch, next)
-			if edges := s.Clusters[c].EdgeStore; edges != nil {
+			if edges := s.Databases[c].EdgeStore; edges != nil {
 				err = edges.UpdateStored(ctx, &of.stored, epoch, next)
 				next = of.stored.Next
 			}
@@ -218,20 +218,20 @@ func (s *Service) pollProgress(ctx context.Context, clusters []int) {
 }
 
 // lateDatabases returns those in which a partition lacks a recent report of its progress.
-func (s *Service) lateDatabases() (clusters []int) {
+func (s *Service) lateDatabases() (databases []int) {
 	late := s.Clock.Time().Add(-s.timing.blind).UnixMicro()
 	home := &s.slots.Map().Home
-	for c := range s.beats {
-		of := &s.beats[c]
+	for c := range s.heartbeats {
+		of := &s.heartbeats[c]
 		for g := range s.layout.Groups() {
 			if !s.layout.Holds(home, c, g) {
 				continue
 			}
 			if a := s.progressOf(c, g); a == nil || int64(a.epoch) < of.epoch.Load() || a.at < late {
-				clusters = append(clusters, c)
+				databases = append(databases, c)
 				break
 			}
 		}
 	}
-	return clusters
+	return databases
 }

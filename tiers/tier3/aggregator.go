@@ -22,9 +22,9 @@ import (
 type AggregatorConfig struct {
 	// Member is this process's unique name among the aggregators.
 	Member string
-	// Life is the lease TTL. Leases are renewed four times per TTL, and at least
+	// LeaseTTL is the lease TTL. Leases are renewed four times per TTL, and at least
 	// twice a second.
-	Life time.Duration
+	LeaseTTL time.Duration
 	// Lanes is the number of windows that may be applied to one database concurrently. The partitions are divided among
 	// the lanes.
 	Lanes int
@@ -41,8 +41,8 @@ func (c AggregatorConfig) Check() error {
 	switch {
 	case c.Member == "":
 		return likes.Errorf(likes.ErrInvalid, "an aggregator has no name: leases could not be told apart")
-	case c.Life < minLife || c.Life > maxLife:
-		return likes.Errorf(likes.ErrInvalid, "leases of %v, want %v to %v", c.Life, minLife, maxLife)
+	case c.LeaseTTL < minLeaseTTL || c.LeaseTTL > maxLeaseTTL:
+		return likes.Errorf(likes.ErrInvalid, "leases of %v, want %v to %v", c.LeaseTTL, minLeaseTTL, maxLeaseTTL)
 	case c.Lanes < 1 || c.Lanes > shard.Slots:
 		return likes.Errorf(likes.ErrInvalid, "%d lanes, want 1 to %d", c.Lanes, shard.Slots)
 	case c.MaxEvents < 1 || c.MaxEvents > maxWindow:
@@ -54,7 +54,7 @@ func (c AggregatorConfig) Check() error {
 }
 
 const (
-	minLife, maxLife = 100 * time.Millisecond, time.Minute
+	minLeaseTTL, maxLeaseTTL = 100 * time.Millisecond, time.Minute
 	// maxWindow is the upper limit for MaxEvents. It keeps a transaction shorter than about a second.
 	maxWindow = 100_000
 	// maxHeld limits each partition's buffer of decoded events. An event takes about 130 bytes.
@@ -66,11 +66,11 @@ const (
 	commitTimeout = 10 * time.Second
 	// closeTimeout is the timeout for releasing the leases. If the release fails, they expire by themselves.
 	closeTimeout = 2 * time.Second
-	// beatEvery is the minimum interval between a busy lane's heartbeats. A heartbeat stays valid for eight such intervals.
-	beatEvery = 250 * time.Millisecond
+	// heartbeatEvery is the minimum interval between a busy lane's heartbeats. A heartbeat stays valid for eight such intervals.
+	heartbeatEvery = 250 * time.Millisecond
 	// leaseEvery is the maximum interval between lease renewals. It must be short, because an idle partition gets a
 	// heartbeat only after a renewal. The scan of dirty rows and its heartbeat also run only after a renewal.
-	leaseEvery = 2 * beatEvery
+	leaseEvery = 2 * heartbeatEvery
 	// stalledAfter is how long lease renewals or polls of the log may fail before that time counts as lag.
 	stalledAfter = 4 * leaseEvery
 	// leaderElection is how long Kafka takes by default to replace a dead broker as the leader of its partitions.
@@ -120,12 +120,12 @@ func startAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks Agg
 	if err := b.logLayout().Check(); err != nil {
 		return nil, err
 	}
-	if n := b.follower().Map().Home.Clusters(); n > len(b.Clusters) {
-		return nil, likes.Errorf(likes.ErrInvalid, "slots are given to %d databases, and there are %d: what is in the others would not be counted", n, len(b.Clusters))
+	if n := b.follower().Map().Home.Databases(); n > len(b.Databases) {
+		return nil, likes.Errorf(likes.ErrInvalid, "slots are given to %d databases, and there are %d: what is in the others would not be counted", n, len(b.Databases))
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	a := &Aggregator{stop: stop}
-	for n, c := range b.Clusters {
+	for n, c := range b.Databases {
 		p := newApplier(n, c, b, dead, cfg, hooks, without)
 		a.appliers = append(a.appliers, p)
 		a.workers.Go(func() { p.keepLeases(ctx) })
@@ -134,7 +134,7 @@ func startAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks Agg
 			a.workers.Go(func() { l.run(ctx) })
 		}
 	}
-	a.workers.Go(func() { a.watchLog(ctx, b, min(cfg.Life/8, beatEvery)) })
+	a.workers.Go(func() { a.watchLog(ctx, b, min(cfg.LeaseTTL/8, heartbeatEvery)) })
 	return a, nil
 }
 
@@ -144,7 +144,7 @@ func startAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks Agg
 func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	guard := breaker.OrTrusted(b.LogGuard)
+	circuit := breaker.OrTrusted(b.LogBreaker)
 	for {
 		select {
 		case <-ctx.Done():
@@ -152,11 +152,11 @@ func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Durati
 		case <-tick.C:
 		}
 		at := a.appliers[0].now()
-		if !guard.Up() {
+		if !circuit.Up() {
 			continue
 		}
 		var bounds []store.LogBounds
-		err := guard.Do(ctx, func(ctx context.Context) (err error) {
+		err := circuit.Do(ctx, func(ctx context.Context) (err error) {
 			bounds, err = b.reachableBounds(ctx)
 			return err
 		})
@@ -185,7 +185,7 @@ func (a *Aggregator) Close(ctx context.Context) error {
 	defer cancel()
 	var errs []error
 	for _, p := range a.appliers {
-		err := p.guard.Do(ctx, func(ctx context.Context) error { return p.db.Leave(ctx, p.topic, p.cfg.Member) })
+		err := p.breaker.Do(ctx, func(ctx context.Context) error { return p.db.Leave(ctx, p.topic, p.cfg.Member) })
 		if !errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, likes.ErrUncertain) { // unreleased leases expire
 			errs = append(errs, err)
 		}
@@ -214,20 +214,20 @@ func (a *Aggregator) Behind() []Behind {
 
 // applier applies the log to one database.
 type applier struct {
-	n          int // the database's number
-	db         Database
-	guard      breaker.Breaker
-	topic      string
-	maps       store.SlotMaps // source of the slot map; nil if slots never move
-	always     owned          // this database's slots, used only if maps is nil
-	backs      Backends
-	cacheGuard breaker.Breaker
-	dead       store.Log
-	cfg        AggregatorConfig
-	hooks      AggregatorHooks
-	without    omit
-	parts      int
-	layout     shard.Layout
+	n            int // the database's number
+	db           Store
+	breaker      breaker.Breaker
+	topic        string
+	maps         store.SlotMaps // source of the slot map; nil if slots never move
+	always       owned          // this database's slots, used only if maps is nil
+	backs        Backends
+	cacheBreaker breaker.Breaker
+	dead         store.Log
+	cfg          AggregatorConfig
+	hooks        AggregatorHooks
+	without      omit
+	parts        int
+	layout       shard.Layout
 
 	sets      *usersets.Cache
 	changes   *sharedcache.ChangeLog
@@ -251,7 +251,7 @@ type applier struct {
 
 // grant is a partition lease, as the database last reported it.
 type grant struct {
-	store.Share
+	store.PartitionLease
 	// asked is the reference time just before the lease request, so the lease was still valid at that time or later.
 	// The field is zero if the clock is not synchronized.
 	asked time.Time
@@ -265,9 +265,9 @@ type grant struct {
 // owned holds a database's slots, and the subset that is frozen for a move.
 type owned struct{ home, frozen shard.Set }
 
-func ownedIn(m *store.SlotMap, cluster int) (o owned) {
-	o.home = m.Home.Of(cluster)
-	if m.Age >= 0 && m.Age < store.FreezeLife { // a negative age means that the clock was set back
+func ownedIn(m *store.SlotMap, database int) (o owned) {
+	o.home = m.Home.Of(database)
+	if m.Age >= 0 && m.Age < store.FreezeTTL { // a negative age means that the clock was set back
 		o.frozen = m.In(store.SlotFrozen)
 	}
 	for s := range o.frozen {
@@ -276,12 +276,12 @@ func ownedIn(m *store.SlotMap, cluster int) (o owned) {
 	return o
 }
 
-func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, without omit) *applier {
+func newApplier(n int, c Database, b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, without omit) *applier {
 	p := &applier{
-		n: n, db: c.Database, guard: breaker.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
-		cacheGuard: breaker.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, usersets.Source{}), setSource: c.Sets,
+		n: n, db: c.Store, breaker: breaker.OrTrusted(c.Breaker), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
+		cacheBreaker: breaker.OrTrusted(b.CacheBreaker), dead: dead, sets: usersets.New(b.SetCache, b.CacheBreaker, usersets.Source{}), setSource: c.Sets,
 		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
-		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: sharedcache.ChangeLogOf(b.Cells, b.CacheGuard),
+		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: sharedcache.ChangeLogOf(b.Cache, b.CacheBreaker),
 	}
 	p.lookupSize.Store(lookBack)
 	for range cfg.Lanes {
@@ -304,8 +304,8 @@ func (p *applier) now() time.Time {
 // keepLeases renews the leases until the context ends. Each renewal sets off a sweep, heartbeats and a window in every lane.
 // The databases are staggered, because all of that at once would delay requests on the servers that they share.
 func (p *applier) keepLeases(ctx context.Context) {
-	every := min(p.cfg.Life/4, leaseEvery)
-	stagger := every * time.Duration(p.n) / time.Duration(len(p.backs.Clusters))
+	every := min(p.cfg.LeaseTTL/4, leaseEvery)
+	stagger := every * time.Duration(p.n) / time.Duration(len(p.backs.Databases))
 	due := time.Now().Add(-stagger)
 	for {
 		_ = p.lease(ctx) // the hooks report errors; a lane continues until the database rejects its lease
@@ -325,11 +325,11 @@ func (p *applier) lease(ctx context.Context) error {
 		return ctx.Err()
 	}
 
-	var leases []store.Share
+	var leases []store.PartitionLease
 	asked := p.now()
 	blind := p.blind()
-	err := p.guard.Do(ctx, func(ctx context.Context) (err error) {
-		leases, err = p.db.Lease(ctx, store.LeaseAsk{Topic: p.topic, Partitions: p.parts + 1, Member: p.cfg.Member, Life: p.cfg.Life, Blind: blind})
+	err := p.breaker.Do(ctx, func(ctx context.Context) (err error) {
+		leases, err = p.db.Lease(ctx, store.LeaseAsk{Topic: p.topic, Partitions: p.parts + 1, Member: p.cfg.Member, TTL: p.cfg.LeaseTTL, Blind: blind})
 		return err
 	})
 	var epoch likes.Epoch
@@ -389,13 +389,13 @@ func (p *applier) blind() bool {
 	p.mu.Lock()
 	unpolled := time.Since(p.polledAt)
 	p.mu.Unlock()
-	if breaker.OrTrusted(p.backs.LogGuard).Up() {
+	if breaker.OrTrusted(p.backs.LogBreaker).Up() {
 		p.blindAt = time.Time{}
 	} else if p.blindAt.IsZero() {
 		p.blindAt = time.Now()
 	}
-	logDown := !p.blindAt.IsZero() && time.Since(p.blindAt) > p.cfg.Life
-	return logDown || unpolled > p.cfg.Life+leaderElection
+	logDown := !p.blindAt.IsZero() && time.Since(p.blindAt) > p.cfg.LeaseTTL
+	return logDown || unpolled > p.cfg.LeaseTTL+leaderElection
 }
 
 func unanswered(b store.LogBounds) bool { return b.End == store.UnknownEnd }
@@ -424,7 +424,7 @@ func (p *applier) readSlots(ctx context.Context) (epoch likes.Epoch, of *owned, 
 	newest := *p.backs.follower().Map()
 	var m store.SlotMap
 	asked := time.Now()
-	err = p.guard.Do(ctx, func(ctx context.Context) (err error) {
+	err = p.breaker.Do(ctx, func(ctx context.Context) (err error) {
 		m, epoch, err = p.maps.SlotMap(ctx)
 		return err
 	})

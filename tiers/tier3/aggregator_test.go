@@ -32,10 +32,10 @@ type stage struct {
 }
 
 // onStage runs a test in a bubble with the given number of databases.
-func onStage(t *testing.T, clusters int, do func(s *stage)) {
+func onStage(t *testing.T, databases int, do func(s *stage)) {
 	t.Helper()
 	simtest.Bubble(t, func(t *testing.T) {
-		s := &stage{world: newWorld(1, "none", intact, clusters), t: t, life: life}
+		s := &stage{world: newWorld(1, "none", intact, databases), t: t, life: life}
 		do(s)
 		for _, w := range s.all {
 			s.end(w)
@@ -49,7 +49,7 @@ func (s *stage) start(hooks tier3.AggregatorHooks) *worker {
 	s.n++
 	k := s.node("worker", s.n, 0)
 	k.ofLog = logGuard{k}
-	w := start(s.t, k, tier3.AggregatorConfig{Member: k.Name, Life: s.life, Lanes: 2, MaxEvents: 64, Remembered: time.Hour}, hooks, &s.ends)
+	w := start(s.t, k, tier3.AggregatorConfig{Member: k.Name, LeaseTTL: s.life, Lanes: 2, MaxEvents: 64, Remembered: time.Hour}, hooks, &s.ends)
 	s.all = append(s.all, w)
 	return w
 }
@@ -104,7 +104,7 @@ func (s *stage) until(what string, ok func() bool) time.Duration {
 
 func (s *stage) count(item int64) int64 {
 	i := likes.Item{Type: 1, ID: likes.ItemID(item)}
-	return s.dbs[s.slots.Cluster(i)].counts[store.Key{Counter: likes.Likes, Item: i}]
+	return s.dbs[s.slots.Database(i)].counts[store.Key{Counter: likes.Likes, Item: i}]
 }
 
 func TestPoisonIsSetAsideBeforeItIsPassedBy(t *testing.T) {
@@ -204,12 +204,12 @@ func TestAWindowThatLandsLateIsPublishedBeforeAHeartbeat(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
 		p := partitionOf(1)
-		key := store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}
+		key := store.CacheKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}
 		s.start(tier3.AggregatorHooks{})
-		s.until("it lives", func() bool { return !s.Redis.Beats[[2]int{0, p}].At.IsZero() })
+		s.until("it lives", func() bool { return !s.Redis.Heartbeats[[2]int{0, p}].At.IsZero() })
 		var late *store.Window
 		s.do(func() {
-			s.Redis.Cells[key] = &simtest.Cell{Value: &store.CellValue{Epoch: 1}, Marks: map[store.MarkID]int{}}
+			s.Redis.Entries[key] = &simtest.CacheEntry{Value: &store.CacheValue{Epoch: 1}, Leases: map[store.LeaseID]int{}}
 			s.dbs[0].refuse = func(w store.Window) error {
 				if late == nil {
 					late = &w
@@ -230,8 +230,8 @@ func TestAWindowThatLandsLateIsPublishedBeforeAHeartbeat(t *testing.T) {
 			s.dbs[0].refuse, landed = refuse, time.Now()
 		})
 		told := s.until("it is told", func() bool {
-			known := s.Redis.Cells[key].Value.N == 1
-			require.True(t, known || !s.Redis.Beats[[2]int{0, p}].At.After(landed), "a heartbeat before the count")
+			known := s.Redis.Entries[key].Value.N == 1
+			require.True(t, known || !s.Redis.Heartbeats[[2]int{0, p}].At.After(landed), "a heartbeat before the count")
 			return known
 		})
 		require.Less(t, told, life, "the next lease says so")
@@ -248,7 +248,7 @@ func TestBeatsSayHowFarTheLogIsApplied(t *testing.T) {
 	onStage(t, 1, func(s *stage) {
 		s.start(tier3.AggregatorHooks{})
 		p := partitionOf(1)
-		applied := func() time.Time { return s.Redis.Beats[[2]int{0, p}].Applied }
+		applied := func() time.Time { return s.Redis.Heartbeats[[2]int{0, p}].Applied }
 		fresh := func() bool { return time.Since(applied()) < 1200*time.Millisecond }
 		s.until("an idle one is at the end", fresh)
 		<-time.After(10 * time.Second)
@@ -260,7 +260,7 @@ func TestBeatsSayHowFarTheLogIsApplied(t *testing.T) {
 		waits := time.Now()
 		<-time.After(10 * time.Second)
 		s.do(func() {
-			require.Less(t, time.Since(s.Redis.Beats[[2]int{0, p}].At), time.Second, "it lives")
+			require.Less(t, time.Since(s.Redis.Heartbeats[[2]int{0, p}].At), time.Second, "it lives")
 			require.False(t, applied().After(waits))
 			require.WithinDuration(t, waits, applied(), 100*time.Millisecond, "but for the clock's error")
 			s.dbs[0].refuse = nil
@@ -282,7 +282,7 @@ func TestBeatsDoNotBelieveTheClocksOfRecords(t *testing.T) {
 		s.until("they are applied", func() bool { return s.count(1) == 2 })
 		<-time.After(3 * time.Second)
 		s.do(func() {
-			b := s.Redis.Beats[[2]int{0, p}]
+			b := s.Redis.Heartbeats[[2]int{0, p}]
 			require.False(t, b.Applied.After(time.Now()))
 			require.WithinDuration(t, time.Now(), b.Applied, 1200*time.Millisecond)
 		})
@@ -306,7 +306,7 @@ func TestADatabaseThatLostCommitsIsCaughtUp(t *testing.T) {
 		})
 		s.until("they are applied again", func() bool { return s.count(1) == 2 && s.dbs[0].shares[p].Next == 2 })
 		s.until("it says so", func() bool {
-			b := s.Redis.Beats[[2]int{0, p}]
+			b := s.Redis.Heartbeats[[2]int{0, p}]
 			return b.Epoch == 2 && time.Since(b.Applied) < 1200*time.Millisecond
 		})
 	})
@@ -342,7 +342,7 @@ func TestALogThatLostItsEndIsFollowedFromItsNewOne(t *testing.T) {
 		s.log(p, like(1, 4, 1))
 		s.until("it goes on", func() bool { return s.count(1) == 4 && s.dbs[0].shares[p].Next == 2 })
 		require.Equal(t, likes.Epoch(2), s.dbs[0].epoch)
-		s.until("beats have the epoch", func() bool { return s.Redis.Beats[[2]int{0, p}].Epoch == 2 })
+		s.until("beats have the epoch", func() bool { return s.Redis.Heartbeats[[2]int{0, p}].Epoch == 2 })
 		require.Zero(t, w.Behind()[0].Records)
 	})
 }
@@ -471,7 +471,7 @@ func TestLongLeasesSendHeartbeatsToo(t *testing.T) {
 			<-time.After(100 * time.Millisecond)
 			s.do(func() {
 				for p := range partitions + 1 {
-					require.Less(t, time.Since(s.Redis.Beats[[2]int{0, p}].At), 1200*time.Millisecond, "partition %d", p)
+					require.Less(t, time.Since(s.Redis.Heartbeats[[2]int{0, p}].At), 1200*time.Millisecond, "partition %d", p)
 				}
 			})
 		}
@@ -547,9 +547,9 @@ func TestALostLeaseEndsTheHeartbeats(t *testing.T) {
 	onStage(t, 1, func(s *stage) {
 		old, p := s.start(tier3.AggregatorHooks{}), partitionOf(1)
 		s.log(p, like(1, 1, 1))
-		s.until("it is counted and told", func() bool { return s.count(1) == 1 && !s.Redis.Beats[[2]int{0, p}].At.IsZero() })
+		s.until("it is counted and told", func() bool { return s.count(1) == 1 && !s.Redis.Heartbeats[[2]int{0, p}].At.IsZero() })
 		s.do(func() {
-			s.Redis.Cells[store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}] = &simtest.Cell{Value: &store.CellValue{Epoch: 1, Version: 1, N: 1}}
+			s.Redis.Entries[store.CacheKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}] = &simtest.CacheEntry{Value: &store.CacheValue{Epoch: 1, Version: 1, N: 1}}
 			old.island = time.Now().Add(time.Minute)
 		})
 		lost := time.Now()
@@ -561,10 +561,10 @@ func TestALostLeaseEndsTheHeartbeats(t *testing.T) {
 			<-time.After(200 * time.Millisecond)
 		}
 		s.until("the successor counts", func() bool { return s.count(1) == 21 })
-		s.do(func() { require.False(t, s.Redis.Beats[[2]int{0, p}].At.After(lost)) })
-		s.until("the cache is told", func() bool { return s.Redis.Beats[[2]int{0, p}].At.After(lost) })
+		s.do(func() { require.False(t, s.Redis.Heartbeats[[2]int{0, p}].At.After(lost)) })
+		s.until("the cache is told", func() bool { return s.Redis.Heartbeats[[2]int{0, p}].At.After(lost) })
 		s.do(func() {
-			require.Equal(t, int64(21), s.Redis.Cells[store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}].Value.N)
+			require.Equal(t, int64(21), s.Redis.Entries[store.CacheKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}].Value.N)
 			old.island = time.Time{}
 		})
 		<-time.After(time.Second)
@@ -583,9 +583,9 @@ func lateAnswer(t *testing.T, broken variant) {
 	onStage(t, 1, func(s *stage) {
 		s.life, s.broken = 500*time.Millisecond, broken
 		old, p := s.start(tier3.AggregatorHooks{}), partitionOf(1)
-		s.until("it lives", func() bool { return !s.Redis.Beats[[2]int{0, p}].At.IsZero() })
+		s.until("it lives", func() bool { return !s.Redis.Heartbeats[[2]int{0, p}].At.IsZero() })
 		s.do(func() {
-			s.Redis.Cells[store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}] = &simtest.Cell{Value: &store.CellValue{Epoch: 1}}
+			s.Redis.Entries[store.CacheKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}] = &simtest.CacheEntry{Value: &store.CacheValue{Epoch: 1}}
 			old.Trap, old.Sleep = "write's answer", 1500*time.Millisecond
 		})
 		s.log(p, like(1, 1, 1))
@@ -597,11 +597,11 @@ func lateAnswer(t *testing.T, broken variant) {
 		s.log(p, like(1, 2, 1))
 		s.until("the successor counts", func() bool { return s.count(1) == 2 })
 		s.until("the old one tells of its own", func() bool {
-			return s.Redis.Cells[store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}].Value.N == 1
+			return s.Redis.Entries[store.CacheKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}].Value.N == 1
 		})
 		<-time.After(time.Second)
 		s.do(func() {
-			require.Equal(t, broken == noLease, s.Redis.Beats[[2]int{0, p}].At.After(fell))
+			require.Equal(t, broken == noLease, s.Redis.Heartbeats[[2]int{0, p}].At.After(fell))
 			if broken == noLease {
 				clear(s.Bad)
 			}
@@ -612,7 +612,7 @@ func lateAnswer(t *testing.T, broken variant) {
 // ofBoth returns an item of the first database and one of another, both of partition 0.
 func (s *stage) ofBoth() (mine, others int64) {
 	for i := int64(1); mine == 0 || others == 0; i++ {
-		if item := (likes.Item{Type: 1, ID: likes.ItemID(i)}); partitionOf(i) == 0 && s.slots.Cluster(item) == 0 {
+		if item := (likes.Item{Type: 1, ID: likes.ItemID(i)}); partitionOf(i) == 0 && s.slots.Database(item) == 0 {
 			mine = i
 		} else if partitionOf(i) == 0 {
 			others = i
@@ -643,21 +643,21 @@ func TestChangesOutsideTheLogEmptyTheirCells(t *testing.T) {
 	onStage(t, 1, func(s *stage) {
 		s.start(tier3.AggregatorHooks{})
 		edge := likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 5}
-		counter, other := store.CellKey{Counter: likes.Likes, Item: edge.Item}, store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 2}}
+		counter, other := store.CacheKey{Counter: likes.Likes, Item: edge.Item}, store.CacheKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 2}}
 		s.do(func() {
-			for _, in := range []map[store.CellKey]*simtest.Cell{s.Redis.Cells, s.Redis.Recents} {
-				for _, k := range []store.CellKey{counter, other, edge} {
-					in[k] = &simtest.Cell{Value: &store.CellValue{Epoch: 1}}
+			for _, in := range []map[store.CacheKey]*simtest.CacheEntry{s.Redis.Entries, s.Redis.Recents} {
+				for _, k := range []store.CacheKey{counter, other, edge} {
+					in[k] = &simtest.CacheEntry{Value: &store.CacheValue{Epoch: 1}}
 				}
 			}
 			s.dbs[0].dirty.Rows = append(s.dbs[0].dirty.Rows, s.dbs[0].dirty.Next(edge))
 		})
 		began := time.Now()
 		s.until("the row is gone", func() bool { return len(s.dbs[0].dirty.Rows) == 0 })
-		s.until("it is told", func() bool { return s.Redis.Beats[[2]int{0, partitions}].At.After(began) })
+		s.until("it is told", func() bool { return s.Redis.Heartbeats[[2]int{0, partitions}].At.After(began) })
 		s.do(func() {
-			require.NotContains(t, s.Redis.Cells, counter)
-			require.Contains(t, s.Redis.Cells, other)
+			require.NotContains(t, s.Redis.Entries, counter)
+			require.Contains(t, s.Redis.Entries, other)
 			require.NotContains(t, s.Redis.Recents, edge)
 		})
 	})
@@ -670,7 +670,7 @@ func TestTooManyUnpublishedRaiseTheEpoch(t *testing.T) {
 		w := s.start(tier3.AggregatorHooks{})
 		s.do(func() {
 			w.Cut = time.Now().Add(10 * time.Minute)
-			s.Redis.Cells[store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}] = &simtest.Cell{Value: &store.CellValue{Epoch: 1, N: 77}}
+			s.Redis.Entries[store.CacheKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}] = &simtest.CacheEntry{Value: &store.CacheValue{Epoch: 1, N: 77}}
 		})
 		items := 0
 		for i := int64(1); items < 3000; i++ {
@@ -683,19 +683,19 @@ func TestTooManyUnpublishedRaiseTheEpoch(t *testing.T) {
 		s.do(func() {
 			require.Greater(t, s.dbs[0].epoch, likes.Epoch(1))
 			require.Less(t, len(s.dbs[0].shares[0].Unpublished), 1024+64+1)
-			require.Empty(t, s.Redis.Beats)
+			require.Empty(t, s.Redis.Heartbeats)
 			w.Cut = time.Time{}
 		})
-		s.until("the next beat has the epoch", func() bool { return s.Redis.Beats[[2]int{0, 0}].Epoch == s.dbs[0].epoch })
+		s.until("the next beat has the epoch", func() bool { return s.Redis.Heartbeats[[2]int{0, 0}].Epoch == s.dbs[0].epoch })
 	})
 }
 
 func TestAggregatorConfig_OutOfRange(t *testing.T) {
 	t.Parallel()
-	good := tier3.AggregatorConfig{Member: "a", Life: life, Lanes: 1, MaxEvents: 1, Remembered: 1}
+	good := tier3.AggregatorConfig{Member: "a", LeaseTTL: life, Lanes: 1, MaxEvents: 1, Remembered: 1}
 	require.NoError(t, good.Check())
 	for _, change := range []func(*tier3.AggregatorConfig){
-		func(c *tier3.AggregatorConfig) { c.Member = "" }, func(c *tier3.AggregatorConfig) { c.Life = 0 },
+		func(c *tier3.AggregatorConfig) { c.Member = "" }, func(c *tier3.AggregatorConfig) { c.LeaseTTL = 0 },
 		func(c *tier3.AggregatorConfig) { c.Lanes = 0 }, func(c *tier3.AggregatorConfig) { c.MaxEvents = 0 }, func(c *tier3.AggregatorConfig) { c.Remembered = 0 },
 	} {
 		c := good
@@ -738,13 +738,13 @@ func TestFrozenSlotsStandStill(t *testing.T) {
 		s.log(partitionOf(other), like(other, 1, 1))
 		s.start(tier3.AggregatorHooks{})
 		s.until("the others are applied", func() bool { return s.count(other) == 1 })
-		<-time.After(store.FreezeLife - 5*time.Second)
+		<-time.After(store.FreezeTTL - 5*time.Second)
 		s.do(func() {
 			require.Zero(t, s.count(1))
 			require.Zero(t, s.dbs[0].shares[p].Next, "the offset is the label of its counts")
 		})
 		s.until("it goes on", func() bool { return s.count(1) == 1 })
-		require.GreaterOrEqual(t, time.Since(frozen.at), store.FreezeLife)
+		require.GreaterOrEqual(t, time.Since(frozen.at), store.FreezeTTL)
 	})
 }
 
@@ -892,7 +892,7 @@ func TestWindowsGrowWithTheLoadAndKeepUp(t *testing.T) {
 			s.fetchMore = 1000
 			k := s.node("worker", 1, 0)
 			hooks := tier3.AggregatorHooks{Window: func(int, tier3.WindowStats, time.Duration, error) { windows.Add(1) }}
-			cfg := tier3.AggregatorConfig{Member: k.Name, Life: life, Lanes: 1, MaxEvents: 4096, Remembered: time.Hour}
+			cfg := tier3.AggregatorConfig{Member: k.Name, LeaseTTL: life, Lanes: 1, MaxEvents: 4096, Remembered: time.Hour}
 			s.all = append(s.all, start(s.t, k, cfg, hooks, &s.ends))
 			<-time.After(time.Second)
 			var sent, backlog int64

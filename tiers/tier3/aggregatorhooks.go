@@ -11,24 +11,24 @@ import (
 // number of the database.
 type AggregatorHooks struct {
 	// Leased is called after each lease request, with the number of leases held.
-	Leased func(cluster, shares int, err error)
+	Leased func(database, shares int, err error)
 	// Window is called after every try to commit a window.
-	Window func(cluster int, w WindowStats, took time.Duration, err error)
+	Window func(database int, w WindowStats, took time.Duration, err error)
 	// Published is called after each attempt to update n counters in the cache.
-	Published func(cluster, n, failed int, took time.Duration)
+	Published func(database, n, failed int, took time.Duration)
 	// Drained is called after each scan of the dirty rows. A nil error means that the scan was complete.
-	Drained func(cluster, rows int, took time.Duration, err error)
+	Drained func(database, rows int, took time.Duration, err error)
 	// ReadFailed is called after each failed read of the log, which is then
 	// retried.
-	ReadFailed func(cluster, partition int, err error)
+	ReadFailed func(database, partition int, err error)
 	// DeadLetter is called after each attempt to dead-letter a record. Failed attempts are retried.
-	DeadLetter func(cluster, partition int, offset int64, reason, err error)
+	DeadLetter func(database, partition int, offset int64, reason, err error)
 	// OutOfLog is called when unapplied records are missing from the log. Data
 	// may be lost, so an operator should be alerted.
-	OutOfLog func(cluster int, what *store.OutOfLogError)
+	OutOfLog func(database int, what *store.OutOfLogError)
 	// Regained is called when a database's slot assignments are restored after a failover or restore lost them. An
 	// operator should check the data in those slots.
-	Regained func(cluster int, slots shard.Set)
+	Regained func(database int, slots shard.Set)
 }
 
 // WindowStats summarizes one window.
@@ -39,50 +39,50 @@ type WindowStats struct {
 	Events, Writes, Adds, Applied, Partitions int
 }
 
-func (h *AggregatorHooks) leased(cluster, leases int, err error) {
+func (h *AggregatorHooks) leased(database, leases int, err error) {
 	if h.Leased != nil {
-		h.Leased(cluster, leases, err)
+		h.Leased(database, leases, err)
 	}
 }
 
-func (h *AggregatorHooks) window(cluster int, w WindowStats, began time.Time, err error) {
+func (h *AggregatorHooks) window(database int, w WindowStats, began time.Time, err error) {
 	if h.Window != nil {
-		h.Window(cluster, w, time.Since(began), err)
+		h.Window(database, w, time.Since(began), err)
 	}
 }
 
-func (h *AggregatorHooks) published(cluster, n, failed int, began time.Time) {
+func (h *AggregatorHooks) published(database, n, failed int, began time.Time) {
 	if h.Published != nil {
-		h.Published(cluster, n, failed, time.Since(began))
+		h.Published(database, n, failed, time.Since(began))
 	}
 }
 
-func (h *AggregatorHooks) drained(cluster, rows int, began time.Time, err error) {
+func (h *AggregatorHooks) drained(database, rows int, began time.Time, err error) {
 	if h.Drained != nil {
-		h.Drained(cluster, rows, time.Since(began), err)
+		h.Drained(database, rows, time.Since(began), err)
 	}
 }
 
-func (h *AggregatorHooks) readFailed(cluster, partition int, err error) {
+func (h *AggregatorHooks) readFailed(database, partition int, err error) {
 	if h.ReadFailed != nil {
-		h.ReadFailed(cluster, partition, err)
+		h.ReadFailed(database, partition, err)
 	}
 }
 
-func (h *AggregatorHooks) deadLetter(cluster, partition int, offset int64, reason, err error) {
+func (h *AggregatorHooks) deadLetter(database, partition int, offset int64, reason, err error) {
 	if h.DeadLetter != nil {
-		h.DeadLetter(cluster, partition, offset, reason, err)
+		h.DeadLetter(database, partition, offset, reason, err)
 	}
 }
 
-func (h *AggregatorHooks) outOfLog(cluster int, what *store.OutOfLogError) {
+func (h *AggregatorHooks) outOfLog(database int, what *store.OutOfLogError) {
 	if h.OutOfLog != nil {
-		h.OutOfLog(cluster, what)
+		h.OutOfLog(database, what)
 	}
 }
 
-func (h *AggregatorHooks) regained(cluster int, slots shard.Set) {
+func (h *AggregatorHooks) regained(database int, slots shard.Set) {
 	if h.Regained != nil {
-		h.Regained(cluster, slots)
+		h.Regained(database, slots)
 	}
 }

@@ -206,7 +206,7 @@ func (s *Service) awaitAhead(ctx context.Context, c *call, far likes.Clock, out 
 // edgeAt reads one edge with its count.
 func (s *Service) edgeAt(ctx context.Context, e likes.Edge) (store.EdgeAt, error) {
 	var at [1]store.EdgeAt
-	err := s.edgesAt(ctx, s.cluster(e.Item), []likes.Edge{e}, []int{s.partition(e)}, at[:])
+	err := s.edgesAt(ctx, s.databaseOf(e.Item), []likes.Edge{e}, []int{s.partition(e)}, at[:])
 	return at[0], err
 }
 
@@ -232,7 +232,7 @@ func (s *Service) result(o *operation, bound int64) likes.Result {
 		r.Outcome = likes.Unchanged
 	}
 	if o.issued {
-		c := count{CellValue: valueOf(o.known.Count), AsOf: o.known.asOf}
+		c := count{CacheValue: valueOf(o.known.Count), AsOf: o.known.asOf}
 		c.N = o.count
 		r.Count = s.answer(o.Edge.Item, &c, likes.FromStore, bound)
 	}

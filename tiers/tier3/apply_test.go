@@ -177,7 +177,7 @@ func TestApply_ReplaysKeepTheirClocks(t *testing.T) {
 func TestApply_TheLogIsAskedAgainBeforeTheSpool(t *testing.T) {
 	t.Parallel()
 	onBench(t, true, func(t *testing.T, b *bench) {
-		b.log.set(1, simtest.Away("the partition's leader"), false)
+		b.log.set(1, simtest.Down("the partition's leader"), false)
 		require.Equal(t, likes.Changed, b.do(likes.Set, edgeOf(1, 1)).Outcome)
 		require.Zero(t, b.spool.Len())
 	})
@@ -251,7 +251,7 @@ func TestApply_EachPartitionAnswersForItself(t *testing.T) {
 func TestApply_WhatIsTooMuchAtOnceIsAppendedApart(t *testing.T) {
 	t.Parallel()
 	onBench(t, true, func(t *testing.T, b *bench) {
-		b.log.set(1000, simtest.Away("the log"), false)
+		b.log.set(1000, simtest.Down("the log"), false)
 		for user := range likes.UserID(9) {
 			require.Equal(t, likes.Accepted, b.do(likes.Set, edgeOf(1, user+1)).Outcome)
 		}
@@ -397,7 +397,7 @@ func TestOnlyTheFirstLikeOfAnEdgeReachesTheDatabaseWithAHint(t *testing.T) {
 		}
 		var ends sync.WaitGroup
 		k := b.world.node("aggregator", 0, 0)
-		a := start(t, k, tier3.AggregatorConfig{Member: k.Name, Life: life, Lanes: 1, MaxEvents: 100, Remembered: time.Hour}, tier3.AggregatorHooks{}, &ends)
+		a := start(t, k, tier3.AggregatorConfig{Member: k.Name, LeaseTTL: life, Lanes: 1, MaxEvents: 100, Remembered: time.Hour}, tier3.AggregatorHooks{}, &ends)
 		<-time.After(5 * time.Second)
 		a.stop()
 		require.NoError(t, a.Close(t.Context()))

@@ -178,7 +178,7 @@ func (r *run) likeBehindCrowd(ctx context.Context, k *instance, e likes.Edge) {
 // backlogOf returns the age of the oldest record that an edge's partition has not applied.
 func (r *run) backlogOf(e likes.Edge) time.Duration {
 	partition := r.layout().Partition(e)
-	next := r.dbs[r.slots.Cluster(e.Item)].shares[partition].Next
+	next := r.dbs[r.slots.Database(e.Item)].shares[partition].Next
 	if log := r.logs[partition]; next < int64(len(log)) {
 		return time.Since(log[next].Time)
 	}

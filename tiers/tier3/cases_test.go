@@ -153,7 +153,7 @@ func TestAWindowEndsBetweenItsCounterAndItsCommit(t *testing.T) {
 	require.NoError(t, err)
 	var conns [2]*pgx.Conn // within a transaction, the list of waiters would not refresh
 	for i := range conns {
-		conns[i], err = pgx.Connect(t.Context(), f.dsns[slots.Cluster(item)])
+		conns[i], err = pgx.Connect(t.Context(), f.dsns[slots.Database(item)])
 		require.NoError(t, err)
 		defer func() { require.NoError(t, conns[i].Close(context.WithoutCancel(t.Context()))) }()
 	}

@@ -50,7 +50,7 @@ type recents struct {
 	k *node
 }
 
-func (r recents) Note(ctx context.Context, keys []store.CellKey, values []store.CellValue, out []error) {
+func (r recents) Note(ctx context.Context, keys []store.CacheKey, values []store.CacheValue, out []error) {
 	if r.k.broken == lateRecents {
 		time.AfterFunc(200*time.Millisecond, func() { r.Recents.Note(ctx, keys, values, make([]error, len(keys))) })
 		return
@@ -88,7 +88,7 @@ func (r *run) clickTwice(ctx context.Context, a, b *instance, e likes.Edge, gap 
 	}
 	<-time.After(gap)
 	r.Mu.Lock()
-	stored := r.dbs[r.slots.Cluster(e.Item)].edges[e].Liked
+	stored := r.dbs[r.slots.Database(e.Item)].edges[e].Liked
 	r.Mu.Unlock()
 	forgets := slices.ContainsFunc([]string{"evict", "flush", "failover", "cut", "lost", "stall", "crash"}, r.On)
 	if b.like(ctx, e).Outcome == likes.Changed && (stored || !forgets) {

@@ -11,9 +11,9 @@ import (
 
 var _ preload.Counts = (*Service)(nil)
 
-// Near implements [preload.Counts]. While the caches are strained it names no generation, so that outdated counts take
+// LocalCache implements [preload.Counts]. While the caches are strained it names no generation, so that outdated counts take
 // their turns instead of being preloaded.
-func (s *Service) Near() (*localcache.Counts, int64) {
+func (s *Service) LocalCache() (*localcache.Counts, int64) {
 	if s.strained() {
 		return s.counts, 0
 	}
@@ -24,7 +24,7 @@ func (s *Service) Near() (*localcache.Counts, int64) {
 func (s *Service) ExpectCounts(q *store.PreloadQuery) (keep func()) {
 	q.Topic, q.Striped = s.Topic, s.Stripes > 0
 	q.Counted = slices.DeleteFunc(q.Counted, func(c *store.PreloadItem) bool {
-		c.Database, c.Partition = s.cluster(c.Item), s.group(c.Item)
+		c.Database, c.Partition = s.databaseOf(c.Item), s.group(c.Item)
 		return s.slots.Sure(c.Database) != nil
 	})
 	began, before := time.Now(), make([]freshness, len(q.Counted))
@@ -37,12 +37,12 @@ func (s *Service) ExpectCounts(q *store.PreloadQuery) (keep func()) {
 				continue // its database is down
 			}
 			epoch := c.Values[0].Epoch
-			if s.slots.Behind(c.Database, epoch) || s.cluster(c.Item) != c.Database {
+			if s.slots.Behind(c.Database, epoch) || s.databaseOf(c.Item) != c.Database {
 				continue
 			}
 			s.newEpoch(c.Database, epoch)
 			for n, v := range c.Values {
-				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, count{CellValue: v, AsOf: s.asOf(before[i], c.Partition, v)}, began)
+				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, count{CacheValue: v, AsOf: s.asOf(before[i], c.Partition, v)}, began)
 			}
 		}
 	}

@@ -17,12 +17,12 @@ var _ reconcile.Cache = (*Service)(nil)
 // is a log offset. Normally the repair writes a dirty row, which causes the entry to be evicted. Compare finds wrong
 // entries that this eviction has missed.
 func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {
-	if !s.CacheGuard.Up() {
+	if !s.CacheBreaker.Up() {
 		return reconcile.Cached{Skipped: len(keys)}, nil
 	}
-	byCluster := make([][]store.Key, len(s.Clusters))
+	byCluster := make([][]store.Key, len(s.Databases))
 	for _, k := range keys {
-		c := s.cluster(k.Item)
+		c := s.databaseOf(k.Item)
 		byCluster[c] = append(byCluster[c], k)
 	}
 	var sum reconcile.Cached
@@ -31,9 +31,9 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 		if len(of) == 0 {
 			continue
 		}
-		compared := reconcile.Cells{
-			Cache: s.cache, Forget: func(k store.CellKey) { s.counts.Drop(store.KeyOf(k)) },
-			Truth: func(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
+		compared := reconcile.SharedCache{
+			Cache: s.cache, Forget: func(k store.CacheKey) { s.counts.Drop(store.KeyOf(k)) },
+			Truth: func(ctx context.Context, keys []store.CacheKey, out []store.CacheValue) error {
 				return s.truth(ctx, c, keys, out)
 			},
 		}
@@ -47,12 +47,12 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 }
 
 // truth reads the authoritative counts for cache entries.
-func (s *Service) truth(ctx context.Context, cluster int, of []store.CellKey, out []store.CellValue) error {
+func (s *Service) truth(ctx context.Context, database int, of []store.CacheKey, out []store.CacheValue) error {
 	keys, parts, rows := make([]store.Key, len(of)), make([]int, len(of)), make([]store.CountRow, len(of))
 	for i, k := range of {
 		keys[i], parts[i] = store.KeyOf(k), s.group(k.Item)
 	}
-	if err := s.countsAt(ctx, cluster, keys, parts, rows); err != nil {
+	if err := s.countsAt(ctx, database, keys, parts, rows); err != nil {
 		return err
 	}
 	for i := range rows {

@@ -24,7 +24,7 @@ func TestCompare_EmptiesWhatNoProtocolHasPutThere(t *testing.T) {
 		}
 		b.Mu.Unlock()
 		var keys []store.Key
-		item := func(cached *store.CellValue) store.Key {
+		item := func(cached *store.CacheValue) store.Key {
 			id := likes.ItemID(len(keys) + 1)
 			k := store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: id}}
 			b.Mu.Lock()
@@ -36,13 +36,13 @@ func TestCompare_EmptiesWhatNoProtocolHasPutThere(t *testing.T) {
 			keys = append(keys, k)
 			return k
 		}
-		right := item(&store.CellValue{Epoch: epoch, Version: 100, N: 5})
+		right := item(&store.CacheValue{Epoch: epoch, Version: 100, N: 5})
 		item(nil)
-		repaired := item(&store.CellValue{Epoch: epoch, Version: 100, N: 7}) // as new, and another number
-		newer := item(&store.CellValue{Epoch: epoch, Version: 101, N: 5})
-		older := item(&store.CellValue{Epoch: epoch, Version: 99, N: 7}) // on its way, perhaps
-		over := item(&store.CellValue{Epoch: epoch - 1, Version: 200, N: 7})
-		coming := item(&store.CellValue{Epoch: epoch + 1, Version: 50, N: 4})
+		repaired := item(&store.CacheValue{Epoch: epoch, Version: 100, N: 7}) // as new, and another number
+		newer := item(&store.CacheValue{Epoch: epoch, Version: 101, N: 5})
+		older := item(&store.CacheValue{Epoch: epoch, Version: 99, N: 7}) // on its way, perhaps
+		over := item(&store.CacheValue{Epoch: epoch - 1, Version: 200, N: 7})
+		coming := item(&store.CacheValue{Epoch: epoch + 1, Version: 50, N: 4})
 		for _, dryRun := range []bool{true, false} { // the first leaves all to the second
 			sum, err := b.Compare(t.Context(), keys, dryRun)
 			require.NoError(t, err)
@@ -51,20 +51,20 @@ func TestCompare_EmptiesWhatNoProtocolHasPutThere(t *testing.T) {
 			}}, sum)
 		}
 		b.Mu.Lock()
-		cached := func(k store.Key) *store.CellValue {
-			x := b.Redis.Cells[store.CellKey{Counter: k.Counter, Item: k.Item}]
+		cached := func(k store.Key) *store.CacheValue {
+			x := b.Redis.Entries[store.CacheKey{Counter: k.Counter, Item: k.Item}]
 			if x == nil {
 				return nil
 			}
 			return x.Value
 		}
-		truth := &store.CellValue{Epoch: epoch, Version: 100, N: 5}
+		truth := &store.CacheValue{Epoch: epoch, Version: 100, N: 5}
 		require.Nil(t, cached(repaired))
 		require.Nil(t, cached(newer))
 		require.Equal(t, truth, cached(right))
 		require.Equal(t, truth, cached(older))
 		require.Equal(t, truth, cached(over))
-		require.Equal(t, &store.CellValue{Epoch: epoch + 1, Version: 50, N: 4}, cached(coming))
+		require.Equal(t, &store.CacheValue{Epoch: epoch + 1, Version: 50, N: 4}, cached(coming))
 		b.Mu.Unlock()
 
 		b.databaseAway(time.Minute)
@@ -99,21 +99,21 @@ func TestCompare_AWrongCountOfTheSameVersion(t *testing.T) {
 	require.NoError(t, settled(t.Context(), []*process{p}))
 	require.Eventually(t, counts(1), time.Minute, 10*time.Millisecond)
 
-	cells, values, errs := make([]store.CellKey, len(keys)), make([]store.Cell, len(keys)), make([]error, len(keys))
+	cells, values, errs := make([]store.CacheKey, len(keys)), make([]store.CacheEntry, len(keys)), make([]error, len(keys))
 	for i, k := range keys {
-		cells[i] = store.CellKey{Counter: k.Counter, Item: k.Item}
+		cells[i] = store.CacheKey{Counter: k.Counter, Item: k.Item}
 	}
 	p.cells.Get(t.Context(), cells, values)
-	wrong, id := make([]store.CellValue, len(keys)), store.MarkID{1}
+	wrong, id := make([]store.CacheValue, len(keys)), store.LeaseID{1}
 	var rows [1]store.CountRow
 	for i, k := range keys { // a version that is the database's, another number
 		require.NoError(t, values[i].Err)
-		db := p.dbs[p.Slots.Cluster(k.Item)]
+		db := p.dbs[p.Slots.Database(k.Item)]
 		require.NoError(t, db.CountsAt(t.Context(), f.topic, []store.Key{k}, []int{partitionOf(int64(k.Item.ID))}, rows[:]))
-		wrong[i] = store.CellValue{Epoch: rows[0].Version.Epoch, Version: rows[0].Version.N, N: 77}
+		wrong[i] = store.CacheValue{Epoch: rows[0].Version.Epoch, Version: rows[0].Version.N, N: 77}
 	}
 	p.cells.Drop(t.Context(), cells, errs)
-	p.cells.Mark(t.Context(), id, cells, errs)
+	p.cells.TakeLeases(t.Context(), id, cells, errs)
 	p.cells.Put(t.Context(), id, cells, wrong, errs)
 	for _, err := range errs {
 		require.NoError(t, err)

@@ -49,7 +49,7 @@ func (s *sweeper) run(ctx context.Context) {
 			return
 		case <-s.wake:
 		}
-		if !s.holds() || !s.cacheGuard.Up() {
+		if !s.holds() || !s.cacheBreaker.Up() {
 			continue
 		}
 		began, asked := time.Now(), s.now()
@@ -61,15 +61,15 @@ func (s *sweeper) run(ctx context.Context) {
 		}
 		var run int64
 		if err == nil && s.sets != nil { // read the generation last, in case another process deleted rows during the scan
-			err = s.guard.Do(passing, func(ctx context.Context) (err error) { run, err = s.setSource.SetGeneration(ctx); return err })
+			err = s.breaker.Do(passing, func(ctx context.Context) (err error) { run, err = s.setSource.SetGeneration(ctx); return err })
 		}
 		s.hooks.drained(s.n, rows, began, err)
 		if err != nil || asked.IsZero() {
 			continue
 		}
 		// The cache now reflects everything committed before this scan began.
-		_ = s.cacheGuard.Do(ctx, func(ctx context.Context) error { // the next scan sends another
-			return s.backs.Beats.Beat(ctx, []store.Beat{{Cluster: s.n, Partition: s.parts, At: asked, Epoch: epoch, SetRun: run}})
+		_ = s.cacheBreaker.Do(ctx, func(ctx context.Context) error { // the next scan sends another
+			return s.backs.Heartbeats.Heartbeat(ctx, []store.Heartbeat{{Database: s.n, Partition: s.parts, At: asked, Epoch: epoch, SetRun: run}})
 		})
 	}
 }
@@ -78,7 +78,7 @@ func (s *sweeper) run(ctx context.Context) {
 func (s *sweeper) pass(ctx context.Context) (total int, err error) {
 	for {
 		var rows []store.Dirty
-		err := s.guard.Do(ctx, func(ctx context.Context) (err error) {
+		err := s.breaker.Do(ctx, func(ctx context.Context) (err error) {
 			rows, err = s.db.Dirty(ctx, 0, dirtyRows)
 			return err
 		})
@@ -88,7 +88,7 @@ func (s *sweeper) pass(ctx context.Context) (total int, err error) {
 		total += len(rows)
 		clean, err := s.empty(ctx, rows)
 		if len(clean) > 0 {
-			if e := s.guard.Do(ctx, func(ctx context.Context) error { return s.db.Clean(ctx, clean) }); err == nil {
+			if e := s.breaker.Do(ctx, func(ctx context.Context) error { return s.db.Clean(ctx, clean) }); err == nil {
 				err = e
 			}
 		}
@@ -102,14 +102,14 @@ func (s *sweeper) pass(ctx context.Context) (total int, err error) {
 // and an error if any eviction failed.
 func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
 	counters, edges := sharedcache.DirtyKeys(rows)
-	failed := map[store.CellKey]bool{}
+	failed := map[store.CacheKey]bool{}
 	for _, of := range []struct {
-		keys []store.CellKey
-		drop func(context.Context, []store.CellKey, []error)
-	}{{counters, s.backs.Cells.Drop}, {edges, s.backs.Recents.Drop}} {
+		keys []store.CacheKey
+		drop func(context.Context, []store.CacheKey, []error)
+	}{{counters, s.backs.Cache.Drop}, {edges, s.backs.Recents.Drop}} {
 		for keys := range slices.Chunk(of.keys, putKeys) {
 			errs := make([]error, len(keys))
-			sharedcache.Ask(ctx, s.cacheGuard, errs, func(ctx context.Context) { of.drop(ctx, keys, errs) })
+			sharedcache.Ask(ctx, s.cacheBreaker, errs, func(ctx context.Context) { of.drop(ctx, keys, errs) })
 			for i, e := range errs {
 				if e != nil {
 					failed[keys[i]], err = true, e

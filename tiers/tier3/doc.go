@@ -1,6 +1,6 @@
 // Package tier3 is the engine of tiers 3 to 5. An operation is acknowledged
 // once it is in the log, and aggregators count in batches. The tiers differ in
-// their [Database].
+// their [Store].
 //
 // # Problem
 //

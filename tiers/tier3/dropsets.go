@@ -9,7 +9,7 @@ import (
 )
 
 // After each window, a lane notes the writes in their users' cached sets, and before each heartbeat it announces the
-// changed counts. If it has to give any of that up, the partition's heartbeats carry a new [store.Beat.SetRun]. That
+// changed counts. If it has to give any of that up, the partition's heartbeats carry a new [store.Heartbeat.SetRun]. That
 // invalidates the sets of all users and the counts that instances keep, and costs a database read for each.
 
 // maxPending limits the evictions and the announcements that a lane keeps for a retry while the cache is down.
@@ -54,15 +54,17 @@ func (l *lane) endRun() {
 
 // lateWriter is a database that writes a window's edges to a separate store after the commit, as at tier 4. After a
 // crash, the edges may arrive much later.
-type lateWriter interface{ Written(store.Share) bool }
+type lateWriter interface {
+	Written(store.PartitionLease) bool
+}
 
 // edgesStored reports whether the edges of a partition's last window can be read.
 func (l *lane) edgesStored(s *partitionState) bool {
 	split, ok := l.setSource.(lateWriter)
-	return !ok || split.Written(store.Share{Partition: s.partition, Epoch: s.epoch, Next: s.next})
+	return !ok || split.Written(store.PartitionLease{Partition: s.partition, Epoch: s.epoch, Next: s.next})
 }
 
-// setRunOf returns the [store.Beat.SetRun] value for a partition's heartbeat. It returns 0 if a committed write may be
+// setRunOf returns the [store.Heartbeat.SetRun] value for a partition's heartbeat. It returns 0 if a committed write may be
 // unannounced, or missing from the set of a user who is not in l.unnoted.
 func (l *lane) setRunOf(s *partitionState) int64 {
 	if l.sets == nil || len(l.unannounced) > 0 || s.handover != nil {

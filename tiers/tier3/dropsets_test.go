@@ -20,7 +20,7 @@ type writtenUpTo struct {
 	next int64
 }
 
-func (w *writtenUpTo) Written(s store.Share) bool { return s.Next == w.next }
+func (w *writtenUpTo) Written(s store.PartitionLease) bool { return s.Next == w.next }
 
 func TestARunOfSetsWaitsForTheRedoRecord(t *testing.T) {
 	edges, s := &writtenUpTo{next: 4}, &partitionState{next: 5}

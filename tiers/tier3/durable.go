@@ -111,7 +111,7 @@ func (s *Service) persist(ctx context.Context, c *call, tries int) {
 	}
 
 	pause := s.timing.retryFrom
-	for n := 0; s.LogGuard.Up(); n++ {
+	for n := 0; s.LogBreaker.Up(); n++ {
 		left := s.append(ctx, c)
 		if left == 0 || n+1 >= tries || ctx.Err() != nil {
 			return
@@ -193,7 +193,7 @@ func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) er
 
 	// The circuit breaker sees a failure only if every partition fails.
 	attempted := false
-	err := s.LogGuard.Do(ctx, func(ctx context.Context) error {
+	err := s.LogBreaker.Do(ctx, func(ctx context.Context) error {
 		attempted = true
 		s.Log.Append(ctx, parts)
 		var failed error

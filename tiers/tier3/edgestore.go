@@ -32,10 +32,10 @@ type filtered interface {
 }
 
 // screen is like edgesAt, for [EdgeStore.Screen].
-func (s *Service) screen(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.ScreenedEdge) error {
-	read := func(c *Cluster, ctx context.Context, topic string, edges []likes.Edge, parts []int, out []store.ScreenedEdge) error {
+func (s *Service) screen(ctx context.Context, database int, edges []likes.Edge, parts []int, out []store.ScreenedEdge) error {
+	read := func(c *Database, ctx context.Context, topic string, edges []likes.Edge, parts []int, out []store.ScreenedEdge) error {
 		return c.EdgeStore.Screen(ctx, topic, edges, parts, out)
 	}
-	return readAt(ctx, s, cluster, edges, parts, out, read,
+	return readAt(ctx, s, database, edges, parts, out, read,
 		func(e likes.Edge) likes.Item { return e.Item }, func(r store.ScreenedEdge) likes.Epoch { return r.Count.Version.Epoch })
 }

@@ -97,13 +97,13 @@ func ParseEvent(value []byte) (likes.Mutation, error) {
 }
 
 // Timing overrides an instance's intervals. Zero keeps the default.
-type Timing struct{ NearFresh, Doubt, WatchEvery, ReadTimeout, WaitMost, Learn time.Duration }
+type Timing struct{ LocalFresh, Doubt, WatchEvery, ReadTimeout, WaitMost, Learn time.Duration }
 
 // StartTimed is Start with another timing.
 func StartTimed(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks, t Timing) (*Service, error) {
 	std := standard()
-	if t.NearFresh != 0 {
-		std.nearFresh = t.NearFresh
+	if t.LocalFresh != 0 {
+		std.localFresh = t.LocalFresh
 	}
 	if t.Doubt != 0 {
 		std.doubt = t.Doubt
@@ -145,7 +145,7 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 	l.Told = s.Clock.Time().Add(-s.oldest(nil))
 
 	var ends []store.LogBounds
-	err = s.LogGuard.Do(ctx, func(ctx context.Context) error {
+	err = s.LogBreaker.Do(ctx, func(ctx context.Context) error {
 		ends, err = s.Log.Bounds(ctx)
 		return err
 	})
@@ -154,8 +154,8 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 	}
 
 	home := &s.slots.Map().Home
-	for c := range s.Clusters {
-		err := s.on(ctx, c, func(ctx context.Context, db Database) error {
+	for c := range s.Databases {
+		err := s.on(ctx, c, func(ctx context.Context, db Store) error {
 			next, err := s.applied(ctx, db)
 			if err != nil {
 				return err

@@ -15,9 +15,9 @@ import (
 )
 
 var (
-	_ tier3.Database = ledger{}
-	_ store.Log      = queue{}
-	_ store.Beats    = beats{}
+	_ tier3.Store      = ledger{}
+	_ store.Log        = queue{}
+	_ store.Heartbeats = heartbeats{}
 )
 
 // ledger is the port's database as pkg/store/postgres keeps to it.
@@ -26,10 +26,10 @@ type ledger struct {
 	*database
 }
 
-func (l ledger) Lease(ctx context.Context, ask store.LeaseAsk) (mine []store.Share, err error) {
+func (l ledger) Lease(ctx context.Context, ask store.LeaseAsk) (mine []store.PartitionLease, err error) {
 	err = l.step(ctx, l.database, "lease", func() error {
 		now := time.Now()
-		l.members[ask.Member] = now.Add(ask.Life)
+		l.members[ask.Member] = now.Add(ask.TTL)
 		l.blind[ask.Member] = ask.Blind
 		living, seeing := 0, 0
 		for m, until := range l.members {
@@ -49,7 +49,7 @@ func (l ledger) Lease(ctx context.Context, ask store.LeaseAsk) (mine []store.Sha
 			switch {
 			case r.member == ask.Member && held < fair:
 				held++
-				r.until = now.Add(ask.Life)
+				r.until = now.Add(ask.TTL)
 			case r.member == ask.Member:
 				r.member, r.until = "", time.Time{}
 			}
@@ -60,10 +60,10 @@ func (l ledger) Lease(ctx context.Context, ask store.LeaseAsk) (mine []store.Sha
 					r.Epoch--
 				}
 				held++
-				r.member, r.until = ask.Member, now.Add(ask.Life)
+				r.member, r.until = ask.Member, now.Add(ask.TTL)
 			}
 			if l.shares[p].member == ask.Member {
-				s := l.shares[p].Share
+				s := l.shares[p].PartitionLease
 				s.Unpublished = slices.Clone(s.Unpublished)
 				mine = append(mine, s)
 			}
@@ -177,7 +177,7 @@ func (l ledger) advance(w store.Window) error {
 		r := &l.shares[a.Partition]
 		r.Next, r.Unpublished = a.To, a.Unpublished
 		if r.member != "" {
-			r.until = time.Now().Add(w.Life)
+			r.until = time.Now().Add(w.TTL)
 		}
 	}
 	return nil
@@ -199,7 +199,7 @@ func (l ledger) Rewind(ctx context.Context, _ string, partition int, to int64) e
 func (l ledger) Progress(ctx context.Context, _ string) (all []store.Progress, err error) {
 	err = l.step(ctx, l.database, "read", func() error {
 		for _, r := range l.shares {
-			all = append(all, store.Progress{Share: r.Share, Member: r.member, Until: r.until})
+			all = append(all, store.Progress{PartitionLease: r.PartitionLease, Member: r.member, Until: r.until})
 		}
 		return nil
 	})
@@ -291,7 +291,7 @@ func (l ledger) Dirty(ctx context.Context, age time.Duration, limit int) (rows [
 	return rows, err
 }
 
-func (l ledger) State(context.Context, []store.CellKey, []store.CellValue) error {
+func (l ledger) State(context.Context, []store.CacheKey, []store.CacheValue) error {
 	return errors.ErrUnsupported // responses may arrive out of offset order
 }
 
@@ -352,7 +352,7 @@ func (q queue) append(ctx context.Context, partition int, rs []store.Record) (fi
 
 func (q queue) reach() error {
 	if now := time.Now(); q.Dead.Load() || now.Before(q.noLog) || now.Before(q.quiet) {
-		return simtest.Away("the log")
+		return simtest.Down("the log")
 	}
 	return nil
 }
@@ -453,7 +453,7 @@ func (l letters) Append(_ context.Context, parts []store.Part) {
 	defer l.Mu.Unlock()
 	for i := range parts {
 		if parts[i].Err = l.reach(); parts[i].Err == nil && l.noLetters {
-			parts[i].Err = simtest.Away("the log of dead letters")
+			parts[i].Err = simtest.Down("the log of dead letters")
 		}
 		if l.slow != nil && len(*l.slow) == 0 { // it is sent later than anybody waits
 			*l.slow, parts[i].Err = parts[i].Records, likes.Errorf(likes.ErrUncertain, "no answer")
@@ -465,34 +465,34 @@ func (l letters) Append(_ context.Context, parts []store.Part) {
 	}
 }
 
-// beats holds the heartbeats in the cache.
-type beats struct{ *node }
+// heartbeats holds the heartbeats in the cache.
+type heartbeats struct{ *node }
 
-func (c beats) Beat(_ context.Context, bs []store.Beat) error {
+func (c heartbeats) Heartbeat(_ context.Context, bs []store.Heartbeat) error {
 	bs = slices.Clone(bs)
 	return c.Ask("beat", func(q *simtest.Master) {
 		for _, b := range bs {
-			c.judgeBeat(q, b)
+			c.judgeHeartbeat(q, b)
 			if c.broken == oneSetRun {
 				b.SetRun = min(b.SetRun, 1)
 				b.Checkpoint = store.Checkpoint{}
 			}
-			at := [2]int{b.Cluster, b.Partition}
+			at := [2]int{b.Database, b.Partition}
 			if b.Partial {
 				at[1] = -1 - b.Partition // a field of its own
 			}
-			if q.Beats[at].At.Before(b.At) {
-				b.Checkpoint = cmp.Or(b.Checkpoint, q.Beats[at].Checkpoint)
-				q.Beats[at] = b
+			if q.Heartbeats[at].At.Before(b.At) {
+				b.Checkpoint = cmp.Or(b.Checkpoint, q.Heartbeats[at].Checkpoint)
+				q.Heartbeats[at] = b
 			}
 		}
 	})
 }
 
-func (c beats) Beats(context.Context) (all []store.Beat, err error) {
+func (c heartbeats) Heartbeats(context.Context) (all []store.Heartbeat, err error) {
 	err = c.Ask("get", func(q *simtest.Master) {
-		for _, b := range q.Beats {
-			if b.Cluster > 0 || time.Now().After(c.slowBeats) {
+		for _, b := range q.Heartbeats {
+			if b.Database > 0 || time.Now().After(c.slowHeartbeats) {
 				all = append(all, b)
 			}
 		}

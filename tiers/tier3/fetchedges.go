@@ -24,11 +24,11 @@ type edgeQueues struct {
 }
 
 // newEdgeQueues returns a database's queues, and the workers that they need.
-func (s *Service) newEdgeQueues(cluster int) (q edgeQueues, workers []func(context.Context)) {
+func (s *Service) newEdgeQueues(database int) (q edgeQueues, workers []func(context.Context)) {
 	limits := fallback.Lookups(s.timing.readTimeout)
-	if f, ok := s.Clusters[cluster].Database.(filtered); ok {
+	if f, ok := s.Databases[database].Store.(filtered); ok {
 		q.absent = fallback.NewQueue(limits, func(ctx context.Context, edges []likes.Edge, out []bool) error {
-			if s.isUp(cluster) {
+			if s.isUp(database) {
 				copy(out, f.Absent(ctx, edges))
 			}
 			return nil
@@ -41,8 +41,8 @@ func (s *Service) newEdgeQueues(cluster int) (q edgeQueues, workers []func(conte
 		limits.MaxKeys = 256
 	}
 	q.registers = fallback.NewQueue(limits, func(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
-		return s.on(ctx, cluster, func(ctx context.Context, db Database) error {
-			if stored := s.Clusters[cluster].EdgeStore; stored != nil {
+		return s.on(ctx, database, func(ctx context.Context, db Store) error {
+			if stored := s.Databases[database].EdgeStore; stored != nil {
 				return stored.ReadByUser(ctx, edges, out)
 			}
 			return fallback.ReadEdges(ctx, db, edges, out)
@@ -54,7 +54,7 @@ func (s *Service) newEdgeQueues(cluster int) (q edgeQueues, workers []func(conte
 		for i, e := range edges {
 			parts[i] = s.partition(e)
 		}
-		return s.edgesAt(ctx, cluster, edges, parts, out)
+		return s.edgesAt(ctx, database, edges, parts, out)
 	})
 	return q, append(workers, q.registers.Run, q.snapshots.Run)
 }
@@ -77,7 +77,7 @@ type edgeFetch struct {
 
 	keys    []likes.Edge
 	out     []localcache.Answer[edge]
-	recents []store.Cell
+	recents []store.CacheEntry
 	// lags says how far each stored edge may be behind the log.
 	lags []time.Duration
 }
@@ -88,7 +88,7 @@ func (s *Service) fetchEdges(ctx context.Context, terms edgeTerms, set *trustedS
 	defer cancel()
 	f := &edgeFetch{
 		Service: s, edgeTerms: terms, began: time.Now(),
-		keys: keys, out: out, recents: make([]store.Cell, len(keys)), lags: make([]time.Duration, len(keys)),
+		keys: keys, out: out, recents: make([]store.CacheEntry, len(keys)), lags: make([]time.Duration, len(keys)),
 	}
 
 	if set.allCurrent() { // then the databases are current enough by themselves
@@ -99,13 +99,13 @@ func (s *Service) fetchEdges(ctx context.Context, terms edgeTerms, set *trustedS
 	}
 
 	doubtful := f.applyRecents(ctx, set)
-	fallback.ForEach(doubtful, func(cluster int, at []int) { f.doubt(ctx, cluster, at) })
+	fallback.ForEach(doubtful, func(database int, at []int) { f.doubt(ctx, database, at) })
 }
 
 // readBesideRecents reads the stored edges and recents concurrently.
 func (f *edgeFetch) readBesideRecents(ctx context.Context, set *trustedSet) {
 	var recents sync.WaitGroup
-	if f.CacheGuard.Up() {
+	if f.CacheBreaker.Up() {
 		recents.Go(func() { f.readRecents(ctx) })
 	}
 	f.readStored(ctx, f.readSet(set))
@@ -116,7 +116,7 @@ func (f *edgeFetch) readBesideRecents(ctx context.Context, set *trustedSet) {
 func (f *edgeFetch) readWithoutRecents(ctx context.Context, set *trustedSet) {
 	f.readStored(ctx, f.readSet(set))
 	failed := slices.ContainsFunc(f.out, func(a localcache.Answer[edge]) bool { return a.Err != nil })
-	if failed && f.CacheGuard.Up() {
+	if failed && f.CacheBreaker.Up() {
 		f.readRecents(context.WithoutCancel(ctx)) // the database may have used up the time
 	}
 }
@@ -132,9 +132,9 @@ func (f *edgeFetch) readRecents(ctx context.Context) {
 
 // readSet takes the stored edges that the user's set has. It returns the indexes of the others, by database.
 func (f *edgeFetch) readSet(set *trustedSet) [][]int {
-	unread := make([][]int, len(f.Clusters))
+	unread := make([][]int, len(f.Databases))
 	now := f.latest()
-	type source struct{ cluster, group int }
+	type source struct{ database, group int }
 	lags := map[source]time.Duration{} // each costs a look at all of its partitions
 	for i, e := range f.keys {
 		if asOf, late := set.late(e.Item); late {
@@ -142,13 +142,13 @@ func (f *edgeFetch) readSet(set *trustedSet) [][]int {
 			f.lags[i] = now.Sub(asOf)
 			continue
 		}
-		cluster := f.cluster(e.Item)
-		from := source{cluster, f.group(e.Item)}
+		database := f.databaseOf(e.Item)
+		from := source{database, f.group(e.Item)}
 		if _, known := lags[from]; !known {
-			lags[from] = f.edgeLag(from.cluster, from.group)
+			lags[from] = f.edgeLag(from.database, from.group)
 		}
 		f.lags[i] = lags[from]
-		unread[cluster] = append(unread[cluster], i)
+		unread[database] = append(unread[database], i)
 	}
 	return unread
 }
@@ -160,7 +160,7 @@ func (f *edgeFetch) readStored(ctx context.Context, unread [][]int) {
 		f.gather(unread)
 		read = f.readRegisters
 	}
-	fallback.ForEach(unread, func(cluster int, at []int) { read(ctx, cluster, at) })
+	fallback.ForEach(unread, func(database int, at []int) { read(ctx, database, at) })
 }
 
 // skipsFilters reports whether a page goes straight to the edge store, which has a user's edges in one place. For a page,
@@ -170,23 +170,23 @@ func (f *edgeFetch) skipsFilters() bool {
 	if f.turn != fallback.Soon || len(f.keys) < f.timing.setItems {
 		return false
 	}
-	edges := f.Clusters[0].EdgeStore
+	edges := f.Databases[0].EdgeStore
 	return edges != nil && edges.EdgeStoreUp()
 }
 
 // gather moves the indexes of all databases that are up to one of them.
 func (f *edgeFetch) gather(unread [][]int) {
 	into := f.anyDatabase(f.keys[0].User)
-	for cluster, at := range unread {
-		if cluster != into && f.isUp(cluster) {
+	for database, at := range unread {
+		if database != into && f.isUp(database) {
 			unread[into] = append(unread[into], at...)
-			unread[cluster] = nil
+			unread[database] = nil
 		}
 	}
 }
 
-func (f *edgeFetch) readFiltered(ctx context.Context, cluster int, at []int) {
-	at, err := f.mayExist(ctx, f.edgeQueues[cluster].absent, at)
+func (f *edgeFetch) readFiltered(ctx context.Context, database int, at []int) {
+	at, err := f.mayExist(ctx, f.edgeQueues[database].absent, at)
 	if err != nil {
 		for _, i := range at {
 			f.out[i].Err = err
@@ -194,13 +194,13 @@ func (f *edgeFetch) readFiltered(ctx context.Context, cluster int, at []int) {
 		return
 	}
 	if len(at) > 0 {
-		f.readRegisters(ctx, cluster, at)
+		f.readRegisters(ctx, database, at)
 	}
 }
 
-func (f *edgeFetch) readRegisters(ctx context.Context, cluster int, at []int) {
+func (f *edgeFetch) readRegisters(ctx context.Context, database int, at []int) {
 	rows := make([]likes.Register, len(at))
-	err := f.edgeQueues[cluster].registers.Read(ctx, f.turn, localcache.Pick(f.keys, at), rows)
+	err := f.edgeQueues[database].registers.Read(ctx, f.turn, localcache.Pick(f.keys, at), rows)
 	for n, i := range at {
 		f.out[i] = localcache.Answer[edge]{Value: edgeOf(rows[n]), Err: err}
 	}
@@ -225,7 +225,7 @@ func (f *edgeFetch) mayExist(ctx context.Context, filter *fallback.Queue[likes.E
 // applyRecents replaces stored edges by newer operations. It returns the indexes of the operations that their databases
 // should have applied by now, by database.
 func (f *edgeFetch) applyRecents(ctx context.Context, set *trustedSet) [][]int {
-	doubtful := make([][]int, len(f.Clusters))
+	doubtful := make([][]int, len(f.Databases))
 	overdue := f.Clock.Time().Add(-f.timing.doubt)
 	lastSet := sync.OnceValue(func() usersets.Set { return f.sets.Last(context.WithoutCancel(ctx), f.keys[0].User) })
 	for i, e := range f.keys {
@@ -243,8 +243,8 @@ func (f *edgeFetch) applyRecents(ctx context.Context, set *trustedSet) [][]int {
 			f.accept(i)
 		case recent.time().Before(overdue):
 			a.Value = recent
-			cluster := f.cluster(e.Item)
-			doubtful[cluster] = append(doubtful[cluster], i)
+			database := f.databaseOf(e.Item)
+			doubtful[database] = append(doubtful[database], i)
 		default:
 			a.Value = recent
 			f.accept(i)
@@ -258,7 +258,7 @@ func (f *edgeFetch) inRecents(i int) bool { return f.recents[i].Err == nil && f.
 // newestRecent returns the newer of an edge's states in recents and in memory.
 func (f *edgeFetch) newestRecent(i int) (recent edge) {
 	if f.inRecents(i) {
-		recent.CellValue = f.recents[i].CellValue
+		recent.CacheValue = f.recents[i].CacheValue
 	}
 	if last, _, ok := f.edges.Last(f.keys[i]); ok && last.Version >= recent.Version {
 		return last
@@ -296,14 +296,14 @@ func errRecentsUnread(e likes.Edge, cause error) error {
 // doubt reads edges from the database again if the cache has an operation that the database should have applied by now.
 // The aggregator may just be lagging, and the cached state is then kept. The cached state is discarded if the user is
 // erased or the log has lost the record.
-func (f *edgeFetch) doubt(ctx context.Context, cluster int, at []int) {
+func (f *edgeFetch) doubt(ctx context.Context, database int, at []int) {
 	edges := localcache.Pick(f.keys, at)
 	before := make([]freshness, len(at))
 	for n, e := range edges {
-		before[n] = f.databaseFreshness(cluster, f.group(e.Item))
+		before[n] = f.databaseFreshness(database, f.group(e.Item))
 	}
 	rows := make([]store.EdgeAt, len(at))
-	err := f.edgeQueues[cluster].snapshots.Read(ctx, f.turn, edges, rows)
+	err := f.edgeQueues[database].snapshots.Read(ctx, f.turn, edges, rows)
 	for n, i := range at {
 		row := &rows[n]
 		asOf := f.asOf(before[n], f.group(edges[n].Item), valueOf(row.Count))
@@ -312,7 +312,7 @@ func (f *edgeFetch) doubt(ctx context.Context, cluster int, at []int) {
 			f.out[i] = localcache.Answer[edge]{Err: err}
 		case err == nil && row.Erased:
 			f.out[i].Value = f.edges.Truth(edges[n], edge{erased: true}, f.began)
-		case err == nil && lost(f.out[i].Value, row, f.beats[cluster].edited.Load(), asOf):
+		case err == nil && lost(f.out[i].Value, row, f.heartbeats[database].edited.Load(), asOf):
 			f.out[i].Value = f.edges.Truth(edges[n], edgeOf(row.Register), f.began)
 		default:
 			f.accept(i)

@@ -84,8 +84,8 @@ func (r registers) Scan(ctx context.Context, _ []byte, _ int) (rs []store.SlotEd
 }
 
 // buildFilters runs an aggregator's builder until the context ends.
-func (k *node) buildFilters(ctx context.Context, clusters []tier3.Cluster) {
-	first, ok := clusters[0].Database.(*tier4.Ledger)
+func (k *node) buildFilters(ctx context.Context, databases []tier3.Database) {
+	first, ok := databases[0].Store.(*tier4.Ledger)
 	if !ok {
 		return
 	}
@@ -93,8 +93,8 @@ func (k *node) buildFilters(ctx context.Context, clusters []tier3.Cluster) {
 		Slots: func() *shard.Map { return &k.slots }, Registers: registers{node: k}, MinKeys: 200, MaxBytes: 1 << 10,
 		Estimate: func(context.Context) (int64, error) { return 0, nil }, Log: slog.New(slog.DiscardHandler),
 	}
-	for _, c := range clusters {
-		b.Databases = append(b.Databases, c.Database.(edgefilter.Database)) //nolint:forcetypeassert // like the first
+	for _, c := range databases {
+		b.Databases = append(b.Databases, c.Store.(edgefilter.Database)) //nolint:forcetypeassert // like the first
 	}
 	b.Run(ctx, first.Held)
 }

@@ -40,7 +40,7 @@ func (s *partitionState) needsCheckpoint() bool { return s.handover != nil && s.
 
 // continueRuns takes each handover as far as it can without waiting. One that fails leaves no SetRun, so a new one is drawn.
 func (l *lane) continueRuns(ctx context.Context) {
-	if l.sets == nil || l.epoch == 0 || l.over || !l.cacheGuard.Up() {
+	if l.sets == nil || l.epoch == 0 || l.over || !l.cacheBreaker.Up() {
 		return
 	}
 	if slices.ContainsFunc(l.leased, (*partitionState).needsCheckpoint) {
@@ -59,19 +59,19 @@ func (l *lane) beginHandovers(ctx context.Context) {
 	if now.IsZero() {
 		return
 	}
-	var beats []store.Beat
-	err := l.cacheGuard.Do(ctx, func(ctx context.Context) (err error) {
-		beats, err = l.backs.Beats.Beats(ctx)
+	var heartbeats []store.Heartbeat
+	err := l.cacheBreaker.Do(ctx, func(ctx context.Context) (err error) {
+		heartbeats, err = l.backs.Heartbeats.Heartbeats(ctx)
 		return err
 	})
-	if err != nil || !l.hasOwnBeats(beats, now) {
+	if err != nil || !l.hasOwnHeartbeats(heartbeats, now) {
 		return
 	}
 	for _, s := range l.leased {
 		if !s.needsCheckpoint() {
 			continue
 		}
-		c := lastCheckpoint(beats, l.n, s.partition)
+		c := lastCheckpoint(heartbeats, l.n, s.partition)
 		if l.canContinue(s, c, now) {
 			l.readMissed(ctx, s, c)
 		} else {
@@ -80,18 +80,18 @@ func (l *lane) beginHandovers(ctx context.Context) {
 	}
 }
 
-// hasOwnBeats reports whether a read has reached the node with this database's heartbeats. One that is slow is left out,
+// hasOwnHeartbeats reports whether a read has reached the node with this database's heartbeats. One that is slow is left out,
 // which must not look like missing checkpoints. An empty node gets the heartbeats that the lane sends meanwhile.
-func (l *lane) hasOwnBeats(beats []store.Beat, now time.Time) bool {
-	return slices.ContainsFunc(beats, func(b store.Beat) bool {
-		return b.Cluster == l.n && now.Sub(b.At) < maxCheckpointAge
+func (l *lane) hasOwnHeartbeats(heartbeats []store.Heartbeat, now time.Time) bool {
+	return slices.ContainsFunc(heartbeats, func(b store.Heartbeat) bool {
+		return b.Database == l.n && now.Sub(b.At) < maxCheckpointAge
 	})
 }
 
-func lastCheckpoint(beats []store.Beat, cluster, partition int) (last store.Checkpoint) {
-	for i := range beats {
-		b := &beats[i]
-		if b.Cluster == cluster && b.Partition == partition && b.Checkpoint.At.After(last.At) {
+func lastCheckpoint(heartbeats []store.Heartbeat, database, partition int) (last store.Checkpoint) {
+	for i := range heartbeats {
+		b := &heartbeats[i]
+		if b.Database == database && b.Partition == partition && b.Checkpoint.At.After(last.At) {
 			last = b.Checkpoint
 		}
 	}

@@ -54,7 +54,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 
 	var from Reads
-	from.Near, from.Hit, from.Miss = page.Local(set.Set, set.read)
+	from.Local, from.Hit, from.Miss = page.Local(set.Set, set.read)
 	if len(page.Missing) > 0 {
 		s.answerMissing(ctx, &page, state, &set, seen, &from)
 	}
@@ -185,7 +185,7 @@ func (s *Service) withPendingWrites(e likes.Edge, v edge, seen []likes.Version) 
 			m = likes.Membership{Liked: t.liked, Clock: t.Clock}
 			continue
 		}
-		epoch := likes.Epoch(s.beats[s.cluster(e.Item)].epoch.Load())
+		epoch := likes.Epoch(s.heartbeats[s.databaseOf(e.Item)].epoch.Load())
 		if !t.lost(epoch) && t.Clock > stateless.Clock {
 			stateless = version
 		}

@@ -31,7 +31,7 @@ func TestHas_AnUnlikeIsNoAnswerOnceAnotherRegionMayHaveLiked(t *testing.T) {
 }
 
 // onlyFirstItem is a database with a filter that knows one item.
-type onlyFirstItem struct{ tier3.Database }
+type onlyFirstItem struct{ tier3.Store }
 
 func (onlyFirstItem) Absent(_ context.Context, edges []likes.Edge) []bool {
 	absent := make([]bool, len(edges))
@@ -50,7 +50,7 @@ func TestHas_OneUnknownEdgeDoesNotFailThePage(t *testing.T) {
 		require.ErrorIs(t, got[0].Err, likes.ErrUnavailable)
 		require.Zero(t, got[1])
 	}, func(b *tier3.Backends, _ *tier3.Own) {
-		b.Clusters[0].Database = onlyFirstItem{b.Clusters[0].Database}
+		b.Databases[0].Store = onlyFirstItem{b.Databases[0].Store}
 	})
 }
 
@@ -97,7 +97,7 @@ func TestHas_DoesNotTrustASlowWrite(t *testing.T) {
 // unreadableRecents fails while the cache still counts as up.
 type unreadableRecents struct{ store.Recents }
 
-func (unreadableRecents) Get(_ context.Context, _ []store.CellKey, out []store.Cell) {
+func (unreadableRecents) Get(_ context.Context, _ []store.CacheKey, out []store.CacheEntry) {
 	for i := range out {
 		out[i].Err = likes.ErrUnavailable
 	}

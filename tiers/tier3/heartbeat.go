@@ -8,14 +8,14 @@ import (
 	"likectl/pkg/store"
 )
 
-// beat sends the partitions' heartbeats. A heartbeat tells readers that the cache has all of the partition's commits up to
+// heartbeatOf sends the partitions' heartbeats. A heartbeat tells readers that the cache has all of the partition's commits up to
 // a given time.
 //
 // This process must have held the lease at that time, because it knows nothing about the commits of a later lease holder.
 // So beat uses the start of the last successful commit or lease renewal. Beat.Applied needs no such limit, because
 // applied records stay applied within an epoch.
-func (l *lane) beat(ctx context.Context) {
-	if time.Since(l.beaten) < beatEvery || !l.cacheGuard.Up() {
+func (l *lane) heartbeatOf(ctx context.Context) {
+	if time.Since(l.beaten) < heartbeatEvery || !l.cacheBreaker.Up() {
 		return
 	}
 	l.dropUnnoted(ctx)
@@ -24,30 +24,30 @@ func (l *lane) beat(ctx context.Context) {
 		return
 	}
 	pendingSets := l.pendingSets()
-	l.beats = l.beats[:0]
+	l.heartbeats = l.heartbeats[:0]
 	for _, s := range l.leased {
 		if b, due := l.heartbeat(s, pendingSets); due {
-			l.beats = append(l.beats, b)
+			l.heartbeats = append(l.heartbeats, b)
 		}
 	}
-	if len(l.beats) == 0 {
+	if len(l.heartbeats) == 0 {
 		return
 	}
 	killpoint.Here("before beat")
 	l.beaten = time.Now()
-	err := l.cacheGuard.Do(ctx, func(ctx context.Context) error { return l.backs.Beats.Beat(ctx, l.beats) })
+	err := l.cacheBreaker.Do(ctx, func(ctx context.Context) error { return l.backs.Heartbeats.Heartbeat(ctx, l.heartbeats) })
 	if err != nil {
 		return
 	}
-	for _, b := range l.beats {
+	for _, b := range l.heartbeats {
 		l.of[b.Partition].told = b.At
 	}
 }
 
 // heartbeat returns a partition's heartbeat, and whether to send it. While writes to one of the cache's nodes are pending,
 // it is partial, so that readers go on with their memory and with the other nodes' sets.
-func (l *lane) heartbeat(s *partitionState, pendingSets store.SetSlots) (_ store.Beat, due bool) {
-	b := store.Beat{Cluster: l.n, Partition: s.partition, At: s.asked, Epoch: l.epoch}
+func (l *lane) heartbeat(s *partitionState, pendingSets store.SetSlots) (_ store.Heartbeat, due bool) {
+	b := store.Heartbeat{Database: l.n, Partition: s.partition, At: s.asked, Epoch: l.epoch}
 	if l.without.lease {
 		b.At = l.now()
 	}

@@ -42,7 +42,7 @@ const (
 // Reads counts a call's results by source: the in-process cache (Near), Redis
 // (Hit), a database (Miss), or none (Failed). Stale counts results from any
 // source that are older than the contract allows.
-type Reads struct{ Near, Hit, Miss, Stale, Failed int }
+type Reads struct{ Local, Hit, Miss, Stale, Failed int }
 
 // count records a result under the given source, or as stale, and returns it.
 func (r *Reads) count(kind *int, c likes.Count) likes.Count {

@@ -14,33 +14,33 @@ import (
 // bound is how old the cache may be.
 const bound = 2 * time.Second
 
-// judgeBeat checks a heartbeat: no trusted cache entry may have been outdated before its time.
-func (k *node) judgeBeat(q *simtest.Master, b store.Beat) {
+// judgeHeartbeat checks a heartbeat: no trusted cache entry may have been outdated before its time.
+func (k *node) judgeHeartbeat(q *simtest.Master, b store.Heartbeat) {
 	if b.At.After(time.Now()) {
 		k.Wrong("a beat is ahead of the time")
 	}
-	db := k.dbs[b.Cluster]
+	db := k.dbs[b.Database]
 	if b.Epoch > db.epoch {
 		k.Wrong("a beat has an epoch that never was")
 	}
 	if k.split != nil || b.Partial { // no one heartbeat vouches for an entry; reads are judged instead
 		return
 	}
-	for key, x := range q.Cells {
-		if k.slots.Cluster(key.Item) != b.Cluster || x.Value == nil || x.ID != q.ID || x.Value.Epoch < b.Epoch {
+	for key, x := range q.Entries {
+		if k.slots.Database(key.Item) != b.Database || x.Value == nil || x.ID != q.ID || x.Value.Epoch < b.Epoch {
 			continue
 		}
 		if b.Partition != partitions && shard.Partition(key.Item, partitions) != b.Partition {
 			continue
 		}
 		h := db.truth[store.Key{Counter: key.Counter, Item: key.Item}]
-		if !slices.ContainsFunc(simtest.Within(h, b.At, time.Now()), func(v store.CellValue) bool { return v.N == x.Value.N }) {
+		if !slices.ContainsFunc(simtest.Within(h, b.At, time.Now()), func(v store.CacheValue) bool { return v.N == x.Value.N }) {
 			// The other kind of beat may be the one that is missing.
 			other := partitions
 			if b.Partition == partitions {
 				other = shard.Partition(key.Item, partitions)
 			}
-			if o := q.Beats[[2]int{b.Cluster, other}]; !o.At.Before(b.At) {
+			if o := q.Heartbeats[[2]int{b.Database, other}]; !o.At.Before(b.At) {
 				k.Wrong("a beat is not true")
 			}
 		}
@@ -53,7 +53,7 @@ func (r *run) atRest() {
 	defer r.Mu.Unlock()
 	truth, events := r.logged()
 	for _, item := range r.items {
-		db := r.dbs[r.slots.Cluster(item)]
+		db := r.dbs[r.slots.Database(item)]
 		n := int64(0)
 		for e, reg := range truth {
 			if e.Item != item {
@@ -86,8 +86,8 @@ func (r *run) atRest() {
 			}
 		}
 	}
-	for key, x := range r.Redis.Cells {
-		db := r.dbs[r.slots.Cluster(key.Item)]
+	for key, x := range r.Redis.Entries {
+		db := r.dbs[r.slots.Database(key.Item)]
 		if x.Value == nil || x.ID != r.Redis.ID || x.Value.Epoch != db.epoch || !x.Until.IsZero() && time.Now().After(x.Until) {
 			continue
 		}
@@ -106,7 +106,7 @@ func (r *run) atRest() {
 
 // answersAtRest wants the truth of every instance.
 func (r *run) answersAtRest(ctx context.Context) {
-	at := func(item likes.Item) *database { return r.dbs[r.slots.Cluster(item)] }
+	at := func(item likes.Item) *database { return r.dbs[r.slots.Database(item)] }
 	for _, k := range r.apis {
 		if _, sure := k.clock.Bound(); sure {
 			for _, item := range r.items {
@@ -163,9 +163,9 @@ func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest
 	}
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
-	db := r.dbs[r.slots.Cluster(key.Item)]
+	db := r.dbs[r.slots.Database(key.Item)]
 	r.Say("%s counts item %d: %d @ %d of epoch %d from the %v, token %v", k.Name, key.Item.ID, c.N, c.Version.N, c.Version.Epoch, c.Source, tok != nil)
-	v := store.CellValue{Epoch: c.Version.Epoch, Version: c.Version.N, N: c.N}
+	v := store.CacheValue{Epoch: c.Version.Epoch, Version: c.Version.N, N: c.N}
 	if r.On("rollback") { // even a negative count is possible, which the API refuses
 		return
 	}
@@ -179,7 +179,7 @@ func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest
 	// Shards are read one by one, so with unlikes their sum may be one that never was.
 	summed := r.split != nil && store.Sharded(v.Version)
 	if tok == nil {
-		if (r.only || !summed) && !slices.ContainsFunc(simtest.Within(db.truth[key], t0.Add(-bound-r.near), time.Now()), func(x store.CellValue) bool { return x.N == v.N }) {
+		if (r.only || !summed) && !slices.ContainsFunc(simtest.Within(db.truth[key], t0.Add(-bound-r.near), time.Now()), func(x store.CacheValue) bool { return x.N == v.N }) {
 			r.Say("%s read %+v of item %d since %v", k.Name, c, key.Item.ID, t0.Sub(r.Begun))
 			r.Wrong("a count that was not the truth lately")
 		}
@@ -200,7 +200,7 @@ func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest
 		}
 	}
 	if last := k.last[key]; v.N >= last.N {
-		k.last[key] = simtest.State{At: time.Now(), CellValue: v}
+		k.last[key] = simtest.State{At: time.Now(), CacheValue: v}
 	}
 }
 
@@ -289,7 +289,7 @@ func (c *counted) add(m likes.Mutation) {
 
 // judgeOwn checks, in runs without unlikes, that a count read with a token includes that operation and everything up
 // to its offset.
-func (r *run) judgeOwn(db *database, key store.Key, v store.CellValue, tok *simtest.Op, what string) {
+func (r *run) judgeOwn(db *database, key store.Key, v store.CacheValue, tok *simtest.Op, what string) {
 	if !r.only || len(r.imported) > 0 || tok.Op != likes.Set || r.On("rollback") {
 		return
 	}
@@ -343,7 +343,7 @@ func (r *run) judgeHas(e likes.Edge, m likes.Membership, tok *simtest.Op, t0 tim
 	if tok != nil && m.Clock < tok.Version.Clock {
 		r.Wrong("a membership older than its token")
 	}
-	h := r.dbs[r.slots.Cluster(e.Item)].states[e]
+	h := r.dbs[r.slots.Database(e.Item)].states[e]
 	if then := simtest.Within(h, t0.Add(-bound-r.near), t0)[0]; !m.Stale && int64(m.Clock) < then.Version {
 		r.Wrong("a membership that was not the truth lately")
 	}
@@ -389,7 +389,7 @@ func (r *run) sent(e likes.Edge) (all []likes.Mutation) {
 }
 
 // atOffset reports whether a count matches the log up to its offset.
-func atOffset(h []simtest.State, v store.CellValue) bool {
+func atOffset(h []simtest.State, v store.CacheValue) bool {
 	ok := v.N == 0
 	for _, s := range h {
 		if s.Epoch == v.Epoch && s.Version <= v.Version {

@@ -62,10 +62,10 @@ type partitionState struct {
 	left map[store.Key]bool
 	new  bool // true until lane.publishPending has picked up the previous lease holder's unpublished counters
 	// bases holds the main cache entries of the sharded counters, as last published.
-	bases map[store.Key]store.CellValue
+	bases map[store.Key]store.CacheValue
 	// told is the time sent in the last heartbeat. The cache had all of the partition's commits up to that time.
 	told time.Time
-	// setRun is sent in heartbeats as [store.Beat.SetRun]. Zero requests a new value, which invalidates all cached user
+	// setRun is sent in heartbeats as [store.Heartbeat.SetRun]. Zero requests a new value, which invalidates all cached user
 	// sets.
 	setRun int64
 	// handover is not nil while the lane tries to continue an earlier SetRun.
@@ -78,18 +78,18 @@ type partitionState struct {
 
 // windowBuffers holds buffers that windows reuse.
 type windowBuffers struct {
-	ops, adds []likes.Mutation
-	notFirst  map[likes.Edge]bool // edges in ops that are not first likes
-	unread    []int               // indexes in ops for lane.correctUnread to check, ascending
-	tallied   map[store.Key]int   // maps each counter in the adds slice to a partition with one of its events
-	folder    fold.Folder
-	tally     fold.Tally
-	advances  []store.Advance
-	cells     []store.CellKey
-	values    []store.CellValue
-	errs      []error
-	owners    []unpublished
-	beats     []store.Beat
+	ops, adds  []likes.Mutation
+	notFirst   map[likes.Edge]bool // edges in ops that are not first likes
+	unread     []int               // indexes in ops for lane.correctUnread to check, ascending
+	tallied    map[store.Key]int   // maps each counter in the adds slice to a partition with one of its events
+	folder     fold.Folder
+	tally      fold.Tally
+	advances   []store.Advance
+	cells      []store.CacheKey
+	values     []store.CacheValue
+	errs       []error
+	owners     []unpublished
+	heartbeats []store.Heartbeat
 }
 
 func newLane(p *applier) *lane {
@@ -131,7 +131,7 @@ func (l *lane) run(ctx context.Context) {
 		l.publishPending(ctx)
 		applied := l.window(ctx)
 		l.continueRuns(ctx)
-		l.beat(ctx)
+		l.heartbeatOf(ctx)
 		if applied {
 			continue
 		}
@@ -263,7 +263,7 @@ func (l *lane) recover(ctx context.Context) {
 		lost = true
 		to, err := l.resumeOffset(ctx, &s.owned.home, s.partition, s.next, gone.LogBounds)
 		if err == nil && to < s.next {
-			err = l.guard.Do(ctx, func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, s.partition, to) })
+			err = l.breaker.Do(ctx, func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, s.partition, to) })
 		}
 		if err != nil {
 			l.due = time.Now().Add(l.wait.Next())

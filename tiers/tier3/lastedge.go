@@ -42,6 +42,6 @@ func (f *edgeFetch) isUnwatched(i int, set usersets.Set, remembered time.Time) b
 // mayBeOvertaken reports whether a write from another region may have been applied after the operation
 // v. Such writes never appear in recents.
 func (s *Service) mayBeOvertaken(e likes.Edge, v edge) bool {
-	applied := s.beats[s.cluster(e.Item)].applied[s.partition(e)].Load()
+	applied := s.heartbeats[s.databaseOf(e.Item)].applied[s.partition(e)].Load()
 	return s.own.RegionName != "" && (applied == nil || v.time().Add(s.timing.doubt).UnixMicro() < applied.at)
 }

@@ -201,7 +201,7 @@ func (p *applier) lookUp(ctx context.Context, n int, query func(ctx context.Cont
 	most, began := p.lookupSize.Load(), time.Now()
 	for i := 0; i < n; {
 		j := min(i+int(p.lookupSize.Load()), n)
-		switch err := p.guard.Do(ctx, func(ctx context.Context) error { return query(ctx, i, j) }); {
+		switch err := p.breaker.Do(ctx, func(ctx context.Context) error { return query(ctx, i, j) }); {
 		case err == nil:
 			i = j
 		case j-i == 1 || !retry.Temporary(err) || breaker.Refused(err) || ctx.Err() != nil:

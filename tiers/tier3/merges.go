@@ -9,9 +9,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// People erases and merges users.
-type People interface {
-	store.People
+// Users erases and merges users.
+type Users interface {
+	store.Users
 	store.Merges
 }
 
@@ -19,7 +19,7 @@ type People interface {
 // announced in the databases, which stops new writes by the user. Then it waits until the user's earlier writes are
 // applied. Finally it moves the user's edges. Without the wait, the earlier writes would be dropped instead of moved.
 type Merges struct {
-	People
+	Users
 	// Ends returns the log's end offsets. Spooled counts the operations in this machine's spool. Left
 	// counts the unapplied records below the given offsets.
 	Ends    func(context.Context) ([]store.LogBounds, error)
@@ -46,7 +46,7 @@ type awaited struct {
 // StepErase starts the merge later.
 func (a *Merges) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if into == 0 || len(users) != 1 {
-		return a.People.BeginErase(ctx, users, into)
+		return a.Users.BeginErase(ctx, users, into)
 	}
 	return a.AnnounceMerge(ctx, users[0], into)
 }
@@ -62,11 +62,11 @@ func (a *Merges) StepErase(ctx context.Context, user likes.UserID, limit int) (s
 		if at.Waits, err = a.wait(ctx, user, at.Into); err != nil || at.Waits > 0 {
 			return at, err
 		}
-		if err := a.People.BeginErase(ctx, []likes.UserID{user}, at.Into); err != nil {
+		if err := a.Users.BeginErase(ctx, []likes.UserID{user}, at.Into); err != nil {
 			return store.Erasure{}, err
 		}
 	}
-	return a.People.StepErase(ctx, user, limit)
+	return a.Users.StepErase(ctx, user, limit)
 }
 
 // wait returns how many operations an announced merge still waits for.

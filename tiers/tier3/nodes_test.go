@@ -19,21 +19,21 @@ import (
 
 // The rules that keep one node's trouble with that node.
 const (
-	anyBeat      variant = "an item is trusted by the heartbeats of any partition"
+	anyHeartbeat variant = "an item is trusted by the heartbeats of any partition"
 	zeroEnd      variant = "an unanswered partition ends at 0"
 	noPending    variant = "a partial heartbeat names no sets"
 	partialWhole variant = "a partial heartbeat vouches for the cache's counts"
 	noRepeat     variant = "a run continues without repeating its notes"
 )
 
-var nodeVariants = []variant{anyBeat, zeroEnd}
+var nodeVariants = []variant{anyHeartbeat, zeroEnd}
 
 // asRead returns the heartbeats as a reader without the run's rule takes them.
-func (k *node) asRead(all []store.Beat) []store.Beat {
+func (k *node) asRead(all []store.Heartbeat) []store.Heartbeat {
 	for i, b := range all {
 		switch k.broken { //nolint:exhaustive // other rules are not about heartbeats
-		case anyBeat:
-			newest := slices.MaxFunc(all, func(a, b store.Beat) int { return a.Applied.Compare(b.Applied) })
+		case anyHeartbeat:
+			newest := slices.MaxFunc(all, func(a, b store.Heartbeat) int { return a.Applied.Compare(b.Applied) })
 			b.At, b.Applied, b.Partial = newest.At, newest.Applied, true
 			all = append(all, b)
 		case noPending:
@@ -42,7 +42,7 @@ func (k *node) asRead(all []store.Beat) []store.Beat {
 			b.Partial = false
 			all = append(all, b)
 		case noRepeat:
-			all[i].Checkpoint.Next = k.dbs[b.Cluster].shares[b.Partition].Next
+			all[i].Checkpoint.Next = k.dbs[b.Database].shares[b.Partition].Next
 		}
 	}
 	return all
@@ -56,7 +56,7 @@ const leaderless = 1
 
 func (q queue) reachLeader(partition int) error {
 	if partition == leaderless && time.Now().Before(q.noLeader) {
-		return simtest.NodeAway("the leader")
+		return simtest.NodeDown("the leader")
 	}
 	return q.reach()
 }
@@ -230,7 +230,7 @@ func (s *site) feed(ctx context.Context, e likes.Edge) {
 	counts := s.apis[0].service.Counts(ctx, likes.Likes, items, nil)
 	own := s.apis[0].service.Has(likes.Lenient(ctx), likes.Likes, e.User, items, nil)
 	for i, item := range items {
-		spared := s.slots.Cluster(item) != len(s.dbs)-1 && s.layout().Group(item) != leaderless
+		spared := s.slots.Database(item) != len(s.dbs)-1 && s.layout().Group(item) != leaderless
 		whole := counts[i].Err == nil && counts[i].Source != likes.FromStale && own[i].Err == nil && !own[i].Stale
 		if spared && !whole {
 			s.failed.Add(1)
@@ -277,7 +277,7 @@ func TestOneNodesTroubleStaysWithIt(t *testing.T) {
 			s.hire(s.t, 0)
 			s.Mu.Lock()
 			defer s.Mu.Unlock()
-			s.aggs[0].slowBeats = time.Now().Add(300 * time.Millisecond)
+			s.aggs[0].slowHeartbeats = time.Now().Add(300 * time.Millisecond)
 		}, 0, 1.3},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -77,9 +77,9 @@ func (l *stubbornLog) Append(ctx context.Context, parts []store.Part) {
 }
 
 var small = tier3.Config{
-	Read:         batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second},
-	Append:       batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second},
-	NearCounters: 1000, NearBytes: 1 << 20,
+	Read:          batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second},
+	Append:        batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second},
+	LocalCounters: 1000, LocalBytes: 1 << 20,
 }
 
 func onBench(t *testing.T, spools bool, do func(t *testing.T, b *bench), changes ...func(*tier3.Backends, *tier3.Own)) {
@@ -89,8 +89,8 @@ func onBench(t *testing.T, spools bool, do func(t *testing.T, b *bench), changes
 		k := w.node("api", 0, 0)
 		b := &bench{node: k, clock: clock.New(5), log: &stubbornLog{queue: queue{k}}, t: t}
 		back := tier3.Backends{
-			Slots: w.slots, Topic: "likes", Log: b.log, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: b.clock,
-			Clusters: []tier3.Cluster{{Database: ledger{k, w.dbs[0]}, Sets: ledger{k, w.dbs[0]}}}, SetCache: simtest.Sets{Node: k.Node}, CacheGuard: breaker.Trusted{}, LogGuard: breaker.Trusted{},
+			Slots: w.slots, Topic: "likes", Log: b.log, Cache: simtest.SharedCache{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Heartbeats: heartbeats{k}, Clock: b.clock,
+			Databases: []tier3.Database{{Store: ledger{k, w.dbs[0]}, Sets: ledger{k, w.dbs[0]}}}, SetCache: simtest.Sets{Node: k.Node}, CacheBreaker: breaker.Trusted{}, LogBreaker: breaker.Trusted{},
 		}
 		own := tier3.Own{}
 		for _, change := range changes {
@@ -183,24 +183,24 @@ func (b *bench) tellApplied(applied time.Time) { b.tellAt(time.Now(), applied) }
 func (b *bench) tellAt(at, applied time.Time) {
 	b.Mu.Lock()
 	for p := range partitions + 1 {
-		b.Redis.Beats[[2]int{0, p}] = store.Beat{Partition: p, At: at, Epoch: b.dbs[0].epoch, Applied: applied, SetRun: 1}
+		b.Redis.Heartbeats[[2]int{0, p}] = store.Heartbeat{Partition: p, At: at, Epoch: b.dbs[0].epoch, Applied: applied, SetRun: 1}
 	}
 	b.Mu.Unlock()
 	<-time.After(300 * time.Millisecond)
 }
 
 // cell puts a count into the cache.
-func (b *bench) cell(item likes.Item, v store.CellValue) {
+func (b *bench) cell(item likes.Item, v store.CacheValue) {
 	b.Mu.Lock()
 	defer b.Mu.Unlock()
-	b.Redis.Cells[store.CellKey{Counter: likes.Likes, Item: item}] = &simtest.Cell{Value: &v, ID: b.Redis.ID, Marks: map[store.MarkID]int{}}
+	b.Redis.Entries[store.CacheKey{Counter: likes.Likes, Item: item}] = &simtest.CacheEntry{Value: &v, ID: b.Redis.ID, Leases: map[store.LeaseID]int{}}
 }
 
 // recent notes an edge as recent.
 func (b *bench) recent(e likes.Edge, c likes.Clock, n int64) {
 	b.Mu.Lock()
 	defer b.Mu.Unlock()
-	b.Redis.Recents[e] = &simtest.Cell{Value: &store.CellValue{Version: int64(c), N: n}, ID: b.Redis.ID, Marks: map[store.MarkID]int{}}
+	b.Redis.Recents[e] = &simtest.CacheEntry{Value: &store.CacheValue{Version: int64(c), N: n}, ID: b.Redis.ID, Leases: map[store.LeaseID]int{}}
 }
 
 func (b *bench) count(item likes.Item, seen ...likes.Version) likes.Count {

@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/store/sharding/slots"
 )
 
-// Database is one of the databases that the slots are divided among.
-type Database interface {
+// Store is one of the databases that the slots are divided among.
+type Store interface {
 	store.Ledger
 	store.EventLedger
 	store.DirtyLog
@@ -23,10 +23,10 @@ type Database interface {
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 }
 
-// Cluster is a database with an optional circuit breaker.
-type Cluster struct {
-	Database
-	Guard breaker.Breaker
+// Database is a database with an optional circuit breaker.
+type Database struct {
+	Store
+	Breaker breaker.Breaker
 	// EdgeStore is nil at tier 3, where the database has the edges.
 	EdgeStore EdgeStore
 	// Slots stores the database's slot map. It is nil if slots never move.
@@ -43,9 +43,9 @@ type Cluster struct {
 
 // Backends holds the stores of instances and aggregators. The caller closes them.
 type Backends struct {
-	// Clusters lists the databases. Slots refers to each database by its index in this list.
-	Clusters []Cluster
-	Slots    shard.Map
+	// Databases lists the databases. Slots refers to each database by its index in this list.
+	Databases []Database
+	Slots     shard.Map
 	// Follow tracks slot moves. If it is nil, Slots is fixed.
 	Follow *slots.Follower
 	// Topic is the log's name. The databases store their log offsets under this name.
@@ -63,9 +63,9 @@ type Backends struct {
 	// SpreadEvents reports whether views and shares go to all stripes. If it is nil, they go to stripe 0.
 	SpreadEvents func() bool
 	Log          store.Log
-	Cells        store.Cells
+	Cache        store.SharedCache
 	Recents      store.Recents
-	Beats        store.Beats
+	Heartbeats   store.Heartbeats
 	Clock        *clock.Clock
 	// Stored, if set, receives the writes of each window once they are stored. It may shorten the TTL of their recents.
 	Stored func(context.Context, []store.Write)
@@ -75,8 +75,8 @@ type Backends struct {
 	SetSlot func(likes.UserID) uint8
 	// Brokers, if not nil, lets the other partitions go on while one of the log's leaders is down.
 	Brokers store.Brokers
-	// LogGuard and CacheGuard are optional circuit breakers.
-	LogGuard, CacheGuard breaker.Breaker
+	// LogBreaker and CacheBreaker are optional circuit breakers.
+	LogBreaker, CacheBreaker breaker.Breaker
 	// ReadTimeout replaces the default read timeout if it is longer. Set it if a store is configured with a long timeout.
 	ReadTimeout time.Duration
 }

@@ -34,7 +34,7 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 		if l.layout.Stripes == 0 {
 			c.Version = s.next
 		}
-		v := store.CellValue{Epoch: done.Epoch, Version: c.Version, N: c.N}
+		v := store.CacheValue{Epoch: done.Epoch, Version: c.Version, N: c.N}
 		if base := baseOf(v, l.layout.Stripes); stripe >= 0 && s.isNewBase(k, base) {
 			l.add(unpublished{k, s}, k, base)
 		}
@@ -54,8 +54,8 @@ func (l *lane) retryLater() {
 }
 
 // add queues a cache entry for publishing. Entries for the same counter and partition must be added consecutively.
-func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
-	l.cells = append(l.cells, store.CellOf(k))
+func (l *lane) add(of unpublished, k store.Key, v store.CacheValue) {
+	l.cells = append(l.cells, store.CacheKeyOf(k))
 	l.values = append(l.values, v)
 	l.owners = append(l.owners, of)
 }
@@ -84,11 +84,11 @@ func (l *lane) publishPending(ctx context.Context) {
 		l.leftDue = time.Time{}
 	}
 
-	if l.cacheGuard.Up() { // during an outage, sorting the long backlog would be wasted
+	if l.cacheBreaker.Up() { // during an outage, sorting the long backlog would be wasted
 		slices.SortFunc(todo, func(a, b unpublished) int { return cmp.Or(a.Compare(b.Key), a.state.partition-b.state.partition) })
 	}
 	for some := range slices.Chunk(todo, putKeys) {
-		if !l.cacheGuard.Up() || l.readPending(ctx, some) != nil {
+		if !l.cacheBreaker.Up() || l.readPending(ctx, some) != nil {
 			l.retryLater()
 			return
 		}
@@ -115,7 +115,7 @@ func (l *lane) readPending(ctx context.Context, left []unpublished) error {
 	}
 
 	rows := make([]store.CountRow, len(keys))
-	if err := l.guard.Do(ctx, func(ctx context.Context) error { return l.db.CountsAt(ctx, l.topic, keys, parts, rows) }); err != nil {
+	if err := l.breaker.Do(ctx, func(ctx context.Context) error { return l.db.CountsAt(ctx, l.topic, keys, parts, rows) }); err != nil {
 		return err
 	}
 
@@ -138,8 +138,8 @@ func (l *lane) offer(ctx context.Context) bool {
 	for from := 0; from < len(l.cells); from += putKeys {
 		to := min(from+putKeys, len(l.cells))
 		errs, began := l.errs[from:to], time.Now()
-		_, failed := sharedcache.Ask(ctx, l.cacheGuard, errs, func(ctx context.Context) {
-			l.backs.Cells.Put(ctx, store.MarkID{}, l.cells[from:to], l.values[from:to], errs)
+		_, failed := sharedcache.Ask(ctx, l.cacheBreaker, errs, func(ctx context.Context) {
+			l.backs.Cache.Put(ctx, store.LeaseID{}, l.cells[from:to], l.values[from:to], errs)
 		})
 		if l.without.unite {
 			failed = 0
@@ -155,7 +155,7 @@ func (l *lane) offer(ctx context.Context) bool {
 // recordOffered queues the announcements of the offered values, and keeps the counters that failed. While only some of the
 // cache's nodes are down, those are announced too, so that instances can go on serving them from memory.
 func (l *lane) recordOffered() {
-	early := l.cacheGuard.Up()
+	early := l.cacheBreaker.Up()
 	for i, u := range l.owners {
 		announced := u.state.left[u.Key]
 		dueAnyway := early && !announced
@@ -178,7 +178,7 @@ func (l *lane) changeOf(i int) localcache.Change {
 	u := l.owners[i]
 	change := localcache.Change{Key: u.Key, Value: l.values[i]}
 	sharded := l.layout.Stripes > 0 && store.Sharded(change.Value.Version)
-	whole := l.cells[i] == store.CellOf(u.Key) && !sharded
+	whole := l.cells[i] == store.CacheKeyOf(u.Key) && !sharded
 	if whole || l.without.alone {
 		change.Read = u.state.asked
 	}
@@ -193,7 +193,7 @@ func (l *lane) outdate(ctx context.Context) {
 		return
 	}
 	full := l.leased[at]
-	raiseEpoch := l.backs.Clusters[l.n].OutdateCache
+	raiseEpoch := l.backs.Databases[l.n].OutdateCache
 	if raiseEpoch == nil {
 		raiseEpoch = func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, full.partition, full.next-1) }
 	}
@@ -205,21 +205,21 @@ func (l *lane) outdate(ctx context.Context) {
 	}
 	l.epoch = 0 // the new epoch is unknown until resync reads it
 	l.resync(ctx, false)
-	if l.backs.Clusters[l.n].OutdateCache == nil { // a rewind ends the lease, and the new one came with the stored list
+	if l.backs.Databases[l.n].OutdateCache == nil { // a rewind ends the lease, and the new one came with the stored list
 		clear(l.of[full.partition].left)
 	}
 }
 
 // readEpoch returns the database's current epoch, which changes after lost commits or a rewind.
 func (p *applier) readEpoch(ctx context.Context) (epoch likes.Epoch, err error) {
-	err = p.guard.Do(ctx, func(ctx context.Context) error {
+	err = p.breaker.Do(ctx, func(ctx context.Context) error {
 		epoch, err = epochOf(ctx, p.db, p.topic, p.layout)
 		return err
 	})
 	return epoch, err
 }
 
-func epochOf(ctx context.Context, db Database, topic string, l shard.Layout) (likes.Epoch, error) {
+func epochOf(ctx context.Context, db Store, topic string, l shard.Layout) (likes.Epoch, error) {
 	item := likes.Item{Type: 1, ID: 1}
 	var row [1]store.CountRow
 	err := db.CountsAt(ctx, topic, []store.Key{{Counter: likes.Likes, Item: item}}, []int{l.Group(item)}, row[:])

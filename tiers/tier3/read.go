@@ -38,13 +38,13 @@ func (s *Service) CountsFrom(ctx context.Context, copies *localcache.Copies, cou
 	var from Reads
 	bound := s.bound()
 	missing, places := s.counts.Serve(copies, s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
-		if !s.current(s.cluster(k.Item), v.CellValue) {
+		if !s.current(s.databaseOf(k.Item), v.CacheValue) {
 			return false
 		}
-		if len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CellValue) {
+		if len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CacheValue) {
 			return false
 		}
-		kind := &from.Near
+		kind := &from.Local
 		if v.Stored {
 			kind = &from.Miss
 		}
@@ -99,7 +99,7 @@ func (s *Service) answerCount(k store.Key, a localcache.Answer[count], bound int
 	c := s.answer(k.Item, &a.Value, source, bound)
 	// Prefer a higher version from the in-process cache. Even if it was cached long ago, it is at least as fresh as the
 	// fetched count.
-	if v, ok := s.counts.Last(k); ok && a.Value.Before(v.CellValue) {
+	if v, ok := s.counts.Last(k); ok && a.Value.Before(v.CacheValue) {
 		c = s.answer(k.Item, &v, likes.FromCache, bound)
 	}
 	return from.count(kind, c)
@@ -118,19 +118,19 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []localcache
 	began := time.Now()
 
 	// Choose the entries that can be trusted, and capture their freshness before the read. The three slices are parallel.
-	ask := make([]store.CellKey, 0, len(keys))
+	ask := make([]store.CacheKey, 0, len(keys))
 	at := make([]int, 0, len(keys))
 	before := make([]freshness, 0, len(keys))
 	views := map[[2]int]view{} // by database and partition group
 	for i, k := range keys {
-		cluster, group := s.cluster(k.Item), s.group(k.Item)
-		v, ok := views[[2]int{cluster, group}]
+		database, group := s.databaseOf(k.Item), s.group(k.Item)
+		v, ok := views[[2]int{database, group}]
 		if !ok {
-			v = view{s.cacheTrusted(cluster, group), s.cacheFreshness(cluster, group)}
-			views[[2]int{cluster, group}] = v
+			v = view{s.cacheTrusted(database, group), s.cacheFreshness(database, group)}
+			views[[2]int{database, group}] = v
 		}
 		if cacheUp && v.cacheTrusted {
-			ask = append(ask, store.CellOf(k))
+			ask = append(ask, store.CacheKeyOf(k))
 			at = append(at, i)
 			before = append(before, v.freshness)
 		} else {
@@ -144,8 +144,8 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []localcache
 	for n, v := range s.getCounts(ctx, ask) {
 		i := at[n]
 		k := keys[i]
-		if v.Err == nil && v.Present && s.ofEpoch(s.cluster(k.Item), v.CellValue) && !s.older(k, v.CellValue) {
-			c := count{CellValue: v.CellValue, AsOf: s.asOf(before[n], s.group(k.Item), v.CellValue)}
+		if v.Err == nil && v.Present && s.ofEpoch(s.databaseOf(k.Item), v.CacheValue) && !s.older(k, v.CacheValue) {
+			c := count{CacheValue: v.CacheValue, AsOf: s.asOf(before[n], s.group(k.Item), v.CacheValue)}
 			out[i].Value = s.counts.Offer(k, c, began)
 		} else {
 			missing = append(missing, i)
@@ -155,41 +155,41 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []localcache
 }
 
 // older reports whether this instance has already served a newer value.
-func (s *Service) older(k store.Key, v store.CellValue) bool {
+func (s *Service) older(k store.Key, v store.CacheValue) bool {
 	last, ok := s.counts.Last(k)
-	return ok && v.Before(last.CellValue)
+	return ok && v.Before(last.CacheValue)
 }
 
 // fill takes leases on the cache entries, reads the counts from a database, and writes them to the cache. An empty entry
 // is filled only if no writer has revoked its lease meanwhile.
-func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out []count) error {
+func (s *Service) fill(ctx context.Context, database int, keys []store.Key, out []count) error {
 	parts := make([]int, len(keys))
-	b := sharedcache.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
+	b := sharedcache.Batch{Keys: make([]store.CacheKey, len(keys)), Values: make([]store.CacheValue, len(keys))}
 	for i, k := range keys {
-		b.Keys[i] = store.CellOf(k)
+		b.Keys[i] = store.CacheKeyOf(k)
 		parts[i] = s.group(k.Item)
 	}
 	lease := s.cache.Mark(ctx, &b)
 
 	before := make([]freshness, len(keys))
 	for i := range keys {
-		before[i] = s.databaseFreshness(cluster, parts[i])
+		before[i] = s.databaseFreshness(database, parts[i])
 	}
 	began := time.Now()
 	rows := make([]store.CountRow, len(keys))
-	if err := s.countsAt(ctx, cluster, keys, parts, rows); err != nil {
+	if err := s.countsAt(ctx, database, keys, parts, rows); err != nil {
 		return err
 	}
 
 	for i, k := range keys {
 		b.Values[i] = valueOf(rows[i])
-		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], AsOf: s.asOf(before[i], parts[i], b.Values[i])}, began)
+		out[i] = s.counts.Truth(k, count{CacheValue: b.Values[i], AsOf: s.asOf(before[i], parts[i], b.Values[i])}, began)
 		out[i].Stored = true
 		b.Values[i] = baseOf(b.Values[i], s.Stripes)
 	}
 	if lease.Placed() {
 		s.cache.Put(ctx, lease, &b)
-		s.fillShards(ctx, cluster, &b)
+		s.fillShards(ctx, database, &b)
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	}
 
 	// Read the count and the tokens' edges from one snapshot.
-	cluster, part := s.cluster(k.Item), s.group(k.Item)
+	database, part := s.databaseOf(k.Item), s.group(k.Item)
 	edges := make([]likes.Edge, len(own))
 	parts := make([]int, len(own))
 	for i := range own {
@@ -214,22 +214,22 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 		}
 	}
 	began := time.Now()
-	before := s.databaseFreshness(cluster, part)
+	before := s.databaseFreshness(database, part)
 	rows := make([]store.EdgeAt, len(own))
-	if err := s.edgesAt(ctx, cluster, edges, parts, rows); err != nil {
+	if err := s.edgesAt(ctx, database, edges, parts, rows); err != nil {
 		from.Failed++
 		return likes.Count{Err: notYet(err)}
 	}
 
 	// Cache the stored count, unless the in-process cache has a newer one that includes the operations.
-	c := count{CellValue: valueOf(rows[0].Count)}
-	c.AsOf = s.asOf(before, part, c.CellValue)
+	c := count{CacheValue: valueOf(rows[0].Count)}
+	c.AsOf = s.asOf(before, part, c.CacheValue)
 	known := s.counts.Truth(k, c, began)
-	if c.Before(known.CellValue) && s.past(own, known.CellValue) {
+	if c.Before(known.CacheValue) && s.past(own, known.CacheValue) {
 		return from.count(&from.Miss, s.answer(k.Item, &known, likes.FromCache, s.bound()))
 	}
 	if s.cache.Up() {
-		s.cache.Offer(ctx, &sharedcache.Batch{Keys: []store.CellKey{store.CellOf(k)}, Values: []store.CellValue{baseOf(c.CellValue, s.Stripes)}})
+		s.cache.Offer(ctx, &sharedcache.Batch{Keys: []store.CacheKey{store.CacheKeyOf(k)}, Values: []store.CacheValue{baseOf(c.CacheValue, s.Stripes)}})
 	}
 
 	// Add the operations that the database has not applied yet.
@@ -244,20 +244,20 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 
 // cachedAbove returns the cached count if its version shows that it includes the tokens' operations.
 func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (count, bool) {
-	cluster, part := s.cluster(k.Item), s.group(k.Item)
-	if s.Stripes > 0 || !s.cache.Up() || !s.cacheTrusted(cluster, part) {
+	database, part := s.databaseOf(k.Item), s.group(k.Item)
+	if s.Stripes > 0 || !s.cache.Up() || !s.cacheTrusted(database, part) {
 		return count{}, false
 	}
 
 	began := time.Now()
-	before := s.cacheFreshness(cluster, part)
-	v := s.getCounts(ctx, []store.CellKey{store.CellOf(k)})[0]
-	if v.Err != nil || !v.Present || !s.ofEpoch(cluster, v.CellValue) || s.older(k, v.CellValue) || !s.past(own, v.CellValue) {
+	before := s.cacheFreshness(database, part)
+	v := s.getCounts(ctx, []store.CacheKey{store.CacheKeyOf(k)})[0]
+	if v.Err != nil || !v.Present || !s.ofEpoch(database, v.CacheValue) || s.older(k, v.CacheValue) || !s.past(own, v.CacheValue) {
 		return count{}, false
 	}
 
-	c := s.counts.Offer(k, count{CellValue: v.CellValue, AsOf: s.asOf(before, part, v.CellValue)}, began)
-	return c, s.past(own, c.CellValue)
+	c := s.counts.Offer(k, count{CacheValue: v.CacheValue, AsOf: s.asOf(before, part, v.CacheValue)}, began)
+	return c, s.past(own, c.CacheValue)
 }
 
 // overlay returns the amount to add to a count so that it includes the operations in the version tokens. Operations that
@@ -284,16 +284,16 @@ func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 
 // lastCached reads counts from Redis, however old its heartbeats are.
 func (s *Service) lastCached(ctx context.Context, keys []store.Key) map[store.Key]count {
-	ask := make([]store.CellKey, len(keys))
+	ask := make([]store.CacheKey, len(keys))
 	before := make([]freshness, len(keys))
 	for i, k := range keys {
-		ask[i] = store.CellOf(k)
-		before[i] = s.cacheFreshness(s.cluster(k.Item), s.group(k.Item))
+		ask[i] = store.CacheKeyOf(k)
+		before[i] = s.cacheFreshness(s.databaseOf(k.Item), s.group(k.Item))
 	}
 	found := map[store.Key]count{}
 	for i, v := range s.getCounts(ctx, ask) {
 		if v.Err == nil && v.Present {
-			found[keys[i]] = count{CellValue: v.CellValue, AsOf: s.asOf(before[i], s.group(keys[i].Item), v.CellValue)}
+			found[keys[i]] = count{CacheValue: v.CacheValue, AsOf: s.asOf(before[i], s.group(keys[i].Item), v.CacheValue)}
 		}
 	}
 	return found

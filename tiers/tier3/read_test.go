@@ -22,10 +22,10 @@ func TestCounts_TheCacheIsBelievedOnlyWithHeartbeats(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
 		item := edgeOf(1, 1).Item
-		b.cell(item, store.CellValue{Epoch: 1, Version: 7, N: 70})
+		b.cell(item, store.CacheValue{Epoch: 1, Version: 7, N: 70})
 		require.Zero(t, b.count(item).N, "nobody tells the cache: the database says 0")
 		<-time.After(longer)
-		b.cell(item, store.CellValue{Epoch: 1, Version: 8, N: 80})
+		b.cell(item, store.CacheValue{Epoch: 1, Version: 8, N: 80})
 		b.tell()
 		c := b.count(item)
 		require.EqualValues(t, 80, c.N)
@@ -33,7 +33,7 @@ func TestCounts_TheCacheIsBelievedOnlyWithHeartbeats(t *testing.T) {
 		<-time.After(2 * time.Second)
 		require.Zero(t, b.count(item).N, "the last heartbeat is too old")
 		other := edgeOf(2, 1).Item
-		b.cell(other, store.CellValue{Epoch: 0, Version: 9, N: 90})
+		b.cell(other, store.CacheValue{Epoch: 0, Version: 9, N: 90})
 		b.tell()
 		require.Zero(t, b.count(other).N, "of a history that is over")
 	})
@@ -43,11 +43,11 @@ func TestCounts_NeverOlderThanTheOneBefore(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
 		item := edgeOf(1, 1).Item
-		b.cell(item, store.CellValue{Epoch: 1, Version: 8, N: 80})
+		b.cell(item, store.CacheValue{Epoch: 1, Version: 8, N: 80})
 		b.tell()
 		require.EqualValues(t, 80, b.count(item).N)
 		<-time.After(longer)
-		b.cell(item, store.CellValue{Epoch: 1, Version: 7, N: 70}) // a replica was promoted
+		b.cell(item, store.CacheValue{Epoch: 1, Version: 7, N: 70}) // a replica was promoted
 		b.Mu.Lock()
 		b.dbs[0].counts[store.Key{Counter: likes.Likes, Item: item}], b.dbs[0].shares[shard.Partition(item, partitions)].Next = 90, 9
 		b.Mu.Unlock()
@@ -68,7 +68,7 @@ func TestCounts_AnEntryOfAnUnknownEpochIsAMiss(t *testing.T) {
 		b.apply()
 		for _, seen := range [][]likes.Version{nil, {tok}} {
 			<-time.After(longer)
-			b.cell(e.Item, store.CellValue{Epoch: 2, Version: 9, N: 74})
+			b.cell(e.Item, store.CacheValue{Epoch: 2, Version: 9, N: 74})
 			b.tell()
 			require.EqualValues(t, 1, b.count(e.Item, seen...).N)
 		}
@@ -81,12 +81,12 @@ func TestCounts_WithATokenFromTheCacheOrTheSnapshot(t *testing.T) {
 	onBench(t, false, func(t *testing.T, b *bench) {
 		e := edgeOf(1, 1)
 		tok := b.do(likes.Set, e).Version // at offset 0
-		b.cell(e.Item, store.CellValue{Epoch: 1, Version: 1, N: 500})
+		b.cell(e.Item, store.CacheValue{Epoch: 1, Version: 1, N: 500})
 		require.EqualValues(t, 1, b.count(e.Item, tok).N, "nobody tells the cache")
-		b.cell(e.Item, store.CellValue{Epoch: 1, Version: 0, N: 500})
+		b.cell(e.Item, store.CacheValue{Epoch: 1, Version: 0, N: 500})
 		b.tell()
 		require.EqualValues(t, 1, b.count(e.Item, tok).N, "it does not include the offset")
-		b.cell(e.Item, store.CellValue{Epoch: 1, Version: 1, N: 500})
+		b.cell(e.Item, store.CacheValue{Epoch: 1, Version: 1, N: 500})
 		require.EqualValues(t, 500, b.count(e.Item, tok).N)
 	})
 }
@@ -176,12 +176,12 @@ func TestCounts_ATokenReadTellsTheCache(t *testing.T) {
 	onBench(t, false, func(t *testing.T, b *bench) {
 		e := edgeOf(1, 1)
 		tok := b.do(likes.Set, e).Version
-		b.cell(e.Item, store.CellValue{Epoch: 1, Version: 0, N: 500})
+		b.cell(e.Item, store.CacheValue{Epoch: 1, Version: 0, N: 500})
 		b.apply()
 		require.EqualValues(t, 1, b.count(e.Item, tok).N)
 		b.Mu.Lock()
 		defer b.Mu.Unlock()
-		require.Equal(t, store.CellValue{Epoch: 1, Version: 1, N: 1}, *b.Redis.Cells[store.CellKey{Counter: likes.Likes, Item: e.Item}].Value)
+		require.Equal(t, store.CacheValue{Epoch: 1, Version: 1, N: 1}, *b.Redis.Entries[store.CacheKey{Counter: likes.Likes, Item: e.Item}].Value)
 	})
 }
 
@@ -193,10 +193,10 @@ func TestCounts_AMissFillsAnEmptyCellByItsLease(t *testing.T) {
 		require.EqualValues(t, 1, b.count(e.Item).N)
 		b.Mu.Lock()
 		defer b.Mu.Unlock()
-		x := b.Redis.Cells[store.CellKey{Counter: likes.Likes, Item: e.Item}]
+		x := b.Redis.Entries[store.CacheKey{Counter: likes.Likes, Item: e.Item}]
 		require.NotNil(t, x)
 		require.EqualValues(t, 1, x.Value.N)
-		require.Empty(t, x.Marks)
+		require.Empty(t, x.Leases)
 	})
 }
 
@@ -234,7 +234,7 @@ func TestCounts_AreNoYoungerThanTheLogThatIsApplied(t *testing.T) {
 
 		b.apply()
 		b.Mu.Lock()
-		clear(b.Redis.Cells) // the cache is not updated
+		clear(b.Redis.Entries) // the cache is not updated
 		b.Mu.Unlock()
 		<-time.After(longer)
 		b.tell()
@@ -387,14 +387,14 @@ func TestStart_RefusesWhatCannotBe(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
 		for name, change := range map[string]func(*tier3.Backends, *tier3.Config){
-			"no database":   func(k *tier3.Backends, _ *tier3.Config) { k.Clusters = nil },
-			"no near cache": func(_ *tier3.Backends, c *tier3.Config) { c.NearCounters = 0 },
-			"near too long": func(_ *tier3.Backends, c *tier3.Config) { c.NearFresh = 2 * time.Second },
+			"no database":   func(k *tier3.Backends, _ *tier3.Config) { k.Databases = nil },
+			"no near cache": func(_ *tier3.Backends, c *tier3.Config) { c.LocalCounters = 0 },
+			"near too long": func(_ *tier3.Backends, c *tier3.Config) { c.LocalFresh = 2 * time.Second },
 			"no lane":       func(_ *tier3.Backends, c *tier3.Config) { c.Read.Lanes = 0 },
 			"no batch":      func(_ *tier3.Backends, c *tier3.Config) { c.Append.MaxBatch = 0 },
 		} {
 			k, c := b.Backends, small
-			k.Clusters = slices.Clone(k.Clusters)
+			k.Databases = slices.Clone(k.Databases)
 			change(&k, &c)
 			_, err := tier3.Start(k, tier3.Own{}, tier3Contract, c, tier3.Hooks{})
 			require.ErrorIs(t, err, likes.ErrInvalid, name)
@@ -407,7 +407,7 @@ func TestCounts_HeartbeatsFromTheFutureSayNothing(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
 		e := edgeOf(1, 1)
-		b.cell(e.Item, store.CellValue{Epoch: 1, Version: 0, N: 0})
+		b.cell(e.Item, store.CacheValue{Epoch: 1, Version: 0, N: 0})
 		ahead := time.Now().Add(5 * time.Minute)
 		b.tellAt(ahead, ahead)
 		b.do(likes.Set, e)

@@ -80,9 +80,9 @@ func (s *Service) readFor(ctx context.Context, c *call, screen bool, wanted func
 			if o.Op == likes.Add { // a view or share has no edge
 				e.User = 0
 			}
-			lane := s.cluster(e.Item)*s.readLanes + s.group(e.Item)%s.readLanes
+			lane := s.databaseOf(e.Item)*s.readLanes + s.group(e.Item)%s.readLanes
 			if screen {
-				lane += len(s.Clusters) * s.readLanes
+				lane += len(s.Databases) * s.readLanes
 			}
 			c.edges = append(c.edges, e)
 			c.lanes = append(c.lanes, lane)
@@ -136,7 +136,7 @@ type known struct {
 // snapshots holds one read lane's timer and reusable buffers.
 type snapshots struct {
 	timer    readTimer
-	cells    []store.Cell
+	cells    []store.CacheEntry
 	parts    []int
 	at       []store.EdgeAt
 	screened []store.ScreenedEdge
@@ -160,13 +160,13 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 
 	var recents sync.WaitGroup
 	anyEdge := slices.ContainsFunc(edges, func(e likes.Edge) bool { return e.User != 0 }) // views have no recent state
-	if anyEdge && s.CacheGuard.Up() {
+	if anyEdge && s.CacheBreaker.Up() {
 		recents.Go(func() { s.recent(ctx, edges, m.cells) })
 	}
 
 	// Each database has readLanes lanes. After them comes a second set of lanes, whose reads ask the Bloom filter.
-	cluster := lane / s.readLanes % len(s.Clusters)
-	screen := lane >= len(s.Clusters)*s.readLanes
+	database := lane / s.readLanes % len(s.Databases)
+	screen := lane >= len(s.Databases)*s.readLanes
 
 	// Capture how far the aggregators have come before the read, so that a count is never taken for newer than it is.
 	for i := range edges {
@@ -174,16 +174,16 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 		if i > 0 && edges[i].Item == edges[i-1].Item {
 			m.seen[i] = m.seen[i-1]
 		} else {
-			m.seen[i] = s.databaseFreshness(cluster, s.group(edges[i].Item))
+			m.seen[i] = s.databaseFreshness(database, s.group(edges[i].Item))
 		}
 	}
 
 	var err error
 	if screen {
 		m.screened = size(m.screened, n)
-		err = s.screen(ctx, cluster, edges, m.parts, m.screened)
+		err = s.screen(ctx, database, edges, m.parts, m.screened)
 	} else {
-		err = s.edgesAt(ctx, cluster, edges, m.parts, m.at)
+		err = s.edgesAt(ctx, database, edges, m.parts, m.at)
 	}
 	recents.Wait()
 

@@ -14,22 +14,22 @@ import (
 	"likectl/tiers/tier3"
 )
 
-// nearFresh is the simulation's in-process cache TTL.
+// localFresh is the simulation's in-process cache TTL.
 const nearFresh = time.Second
 
 // startReal starts a real instance on a simulated node.
 func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *tier3.Service {
 	sp.Use(k.Node)
 	b := tier3.Backends{
-		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: recents{simtest.Recents{Node: k.Node}, k}, Beats: beats{k}, Clock: c,
-		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: breaker.Trusted{}, SetCache: k.setCache(), SetSlot: k.setSlot, Brokers: queue{k},
+		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cache: k.countCache(), Recents: recents{simtest.Recents{Node: k.Node}, k}, Heartbeats: heartbeats{k}, Clock: c,
+		CacheBreaker: &simtest.Breaker{Limit: time.Minute}, LogBreaker: breaker.Trusted{}, SetCache: k.setCache(), SetSlot: k.setSlot, Brokers: queue{k},
 		SpreadEvents: func() bool { return k.N == 0 || k.Seed%2 == 0 },
 	}
 	for _, db := range k.dbs {
-		b.Clusters = append(b.Clusters, k.cluster(db))
+		b.Databases = append(b.Databases, k.cluster(db))
 	}
 	small := batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second}
-	cfg := tier3.Config{Read: small, Append: small, NearCounters: 1000, NearBytes: 1 << 20}
+	cfg := tier3.Config{Read: small, Append: small, LocalCounters: 1000, LocalBytes: 1 << 20}
 	omit := k.broken.omit()
 	omit.Demand = k.sets
 	s, err := tier3.StartWithout(b, tier3.Own{Spool: sp}, tier3Contract, cfg, omit)

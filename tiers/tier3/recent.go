@@ -13,12 +13,12 @@ import (
 
 // recent reads the edges' recent operations from the cache. A cache failure
 // counts as a miss.
-func (s *Service) recent(ctx context.Context, edges []likes.Edge, out []store.Cell) {
-	sharedcache.Read(ctx, s.CacheGuard, out, func(ctx context.Context) { s.Recents.Get(ctx, edges, out) })
+func (s *Service) recent(ctx context.Context, edges []likes.Edge, out []store.CacheEntry) {
+	sharedcache.Read(ctx, s.CacheBreaker, out, func(ctx context.Context) { s.Recents.Get(ctx, edges, out) })
 }
 
-func (s *Service) newRecentReads() *fallback.Queue[likes.Edge, store.Cell] {
-	return fallback.NewQueue(fallback.Lookups(s.timing.readTimeout), func(ctx context.Context, edges []likes.Edge, out []store.Cell) error {
+func (s *Service) newRecentReads() *fallback.Queue[likes.Edge, store.CacheEntry] {
+	return fallback.NewQueue(fallback.Lookups(s.timing.readTimeout), func(ctx context.Context, edges []likes.Edge, out []store.CacheEntry) error {
 		s.recent(ctx, edges, out)
 		return nil
 	})
@@ -40,7 +40,7 @@ func (s *Service) recordCacheError(err error) {
 // recentOp is a recent operation, shared with other instances through the cache.
 type recentOp struct {
 	edge  likes.Edge
-	value store.CellValue
+	value store.CacheValue
 }
 
 // cacheRecents caches the call's durable operations as recents, so that reads see them at once. Failures are ignored, since
@@ -53,11 +53,11 @@ func (s *Service) cacheRecents(ctx context.Context, c *call, _ []likes.Result) {
 			continue
 		}
 		v := s.remember(&o.Mutation, o.known.Count.Version.Epoch)
-		c.recents = append(c.recents, recentOp{o.Edge, v.CellValue})
+		c.recents = append(c.recents, recentOp{o.Edge, v.CacheValue})
 		c.lanes = append(c.lanes, s.partition(o.Edge)%recentLanes)
 	}
 
-	if len(c.recents) > 0 && s.CacheGuard.Up() {
+	if len(c.recents) > 0 && s.CacheBreaker.Up() {
 		c.cached = size(c.cached, len(c.recents))
 		s.recentWrites.Do(ctx, c.recents, c.lanes, c.cached)
 	}
@@ -66,7 +66,7 @@ func (s *Service) cacheRecents(ctx context.Context, c *call, _ []likes.Result) {
 // remember keeps a durable like or unlike in memory, with the given epoch or a newer one of its database.
 func (s *Service) remember(m *likes.Mutation, epoch likes.Epoch) edge {
 	v := requestedBy(m)
-	v.Epoch = max(epoch, likes.Epoch(s.beats[s.cluster(m.Edge.Item)].epoch.Load()))
+	v.Epoch = max(epoch, likes.Epoch(s.heartbeats[s.databaseOf(m.Edge.Item)].epoch.Load()))
 	// A slow write may have been overtaken on another instance, so its age counts from its clock.
 	late := s.Clock.Time().Add(-s.timing.doubt)
 	s.edges.Offer(m.Edge, v, time.Now().Add(min(0, m.Fixed.Time().Sub(late))))
@@ -75,7 +75,7 @@ func (s *Service) remember(m *likes.Mutation, epoch likes.Epoch) edge {
 
 // requestedBy returns the state that a like or unlike requests.
 func requestedBy(m *likes.Mutation) edge {
-	v := edge{CellValue: store.CellValue{Version: int64(m.Fixed), N: number(m.Op == likes.Set)}}
+	v := edge{CacheValue: store.CacheValue{Version: int64(m.Fixed), N: number(m.Op == likes.Set)}}
 	if m.Op == likes.Set && !m.LikedAt.IsZero() {
 		v.since = m.LikedAt.UnixMicro()
 	}
@@ -84,15 +84,15 @@ func requestedBy(m *likes.Mutation) edge {
 
 // writeRecents writes a batch of operations to recents. A failure is recorded and reported to the hook, but not returned.
 func (s *Service) writeRecents(ctx context.Context, _ int, ops []recentOp, _ []struct{}) error {
-	keys := make([]store.CellKey, len(ops))
-	values := make([]store.CellValue, len(ops))
+	keys := make([]store.CacheKey, len(ops))
+	values := make([]store.CacheValue, len(ops))
 	for i, op := range ops {
 		keys[i], values[i] = op.edge, op.value
 	}
 
 	errs := make([]error, len(ops))
 	began := time.Now()
-	_, failed := sharedcache.Ask(ctx, s.CacheGuard, errs, func(ctx context.Context) { s.Recents.Note(ctx, keys, values, errs) })
+	_, failed := sharedcache.Ask(ctx, s.CacheBreaker, errs, func(ctx context.Context) { s.Recents.Note(ctx, keys, values, errs) })
 	s.recordCacheError(cmp.Or(errs...))
 	if s.hooks.Noted != nil {
 		s.hooks.Noted(len(ops), failed, time.Since(began))

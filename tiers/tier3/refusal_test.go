@@ -21,7 +21,7 @@ func TestAWindowWithRepeatsReportsTheBreakersRefusal(t *testing.T) {
 		require.Error(t, database.Do(t.Context(), down))
 	}
 	l := &lane{applier: &applier{}}
-	l.guard = database
+	l.breaker = database
 	l.ops = []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}}}
 	l.unread = []int{0}
 	require.True(t, breaker.Refused(l.correctUnread(t.Context(), nil)))

@@ -48,7 +48,7 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 		placing.Fence = append(placing.Fence, store.SlotOffset{Partition: part, To: to, Ahead: !p.layout.Holds(&has.Home, p.n, part)})
 	}
 
-	err = p.guard.Do(ctx, func(ctx context.Context) error {
+	err = p.breaker.Do(ctx, func(ctx context.Context) error {
 		_, err := p.maps.PlaceSlots(ctx, placing)
 		return err
 	})
@@ -63,7 +63,7 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 // the slot map. It returns the lowest offset for each partition.
 func (p *applier) offsetsAtMapVersion(ctx context.Context, version int64) (next []int64, err error) {
 	err = likes.Errorf(likes.ErrUnavailable, "no other database has version %d of the map of slots", version)
-	for c, of := range p.backs.Clusters {
+	for c, of := range p.backs.Databases {
 		if c == p.n || of.Slots == nil {
 			continue
 		}

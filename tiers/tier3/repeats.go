@@ -37,7 +37,7 @@ func (l *lane) correctUnread(ctx context.Context, writes []store.Write) error {
 	stored := map[likes.Edge]likes.Register{}
 	unread := tables.Map(l.unread, func(i int) likes.Edge { return l.ops[i].Edge })
 	times, err := fold.RepeatTimes(l.ops, unread, func(edges []likes.Edge, out []store.EdgeAt) error {
-		err := l.guard.Do(ctx, func(ctx context.Context) error {
+		err := l.breaker.Do(ctx, func(ctx context.Context) error {
 			return l.db.EdgesAt(ctx, l.topic, edges, tables.Map(edges, l.layout.Partition), out)
 		})
 		for i, e := range edges {

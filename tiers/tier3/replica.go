@@ -17,8 +17,8 @@ type Replica interface {
 }
 
 // replicaCounts returns the counts that a database's replica has, if any. It caches nothing.
-func (s *Service) replicaCounts(ctx context.Context, cluster int, keys []store.Key) map[store.Key]count {
-	replica := s.Clusters[cluster].Replica
+func (s *Service) replicaCounts(ctx context.Context, database int, keys []store.Key) map[store.Key]count {
+	replica := s.Databases[database].Replica
 	if replica == nil {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (s *Service) replicaCounts(ctx context.Context, cluster int, keys []store.K
 		return nil
 	}
 	slots := s.slots.Map()
-	if s.slots.Behind(cluster, q.Counted[0].Values[0].Epoch) { // the database may have given up slots
+	if s.slots.Behind(database, q.Counted[0].Values[0].Epoch) { // the database may have given up slots
 		newer, _, err := replica.SlotMap(ctx)
 		if err != nil {
 			return nil
@@ -39,9 +39,9 @@ func (s *Service) replicaCounts(ctx context.Context, cluster int, keys []store.K
 	}
 	found := map[store.Key]count{}
 	for _, k := range keys {
-		if slots.Home.Cluster(k.Item) == cluster {
+		if slots.Home.Database(k.Item) == database {
 			v := counted[k.Item].Values[slices.Index(q.Counters, k.Counter)]
-			found[k] = count{CellValue: v, AsOf: asOf}
+			found[k] = count{CacheValue: v, AsOf: asOf}
 		}
 	}
 	return found
@@ -61,7 +61,7 @@ func (s *Service) countsQuery(keys []store.Key) (store.PreloadQuery, map[likes.I
 		}
 	}
 	for _, c := range q.Counted {
-		c.Values = make([]store.CellValue, len(q.Counters))
+		c.Values = make([]store.CacheValue, len(q.Counters))
 	}
 	return q, counted
 }

@@ -132,10 +132,10 @@ func (l countLedger) Reshape(_ context.Context, k store.Key, inspect func(*store
 }
 
 // runRecounters runs an aggregator's recounters until the context ends.
-func (k *node) runRecounters(ctx context.Context, clusters []tier3.Cluster) {
+func (k *node) runRecounters(ctx context.Context, databases []tier3.Database) {
 	var ledgers []*tier4.Ledger
-	for _, c := range clusters {
-		ledgers = append(ledgers, c.Database.(*tier4.Ledger)) //nolint:forcetypeassert // as at tier 4
+	for _, c := range databases {
+		ledgers = append(ledgers, c.Store.(*tier4.Ledger)) //nolint:forcetypeassert // as at tier 4
 	}
 	var all sync.WaitGroup
 	for n := range ledgers {

@@ -10,11 +10,11 @@ import (
 // to show that each is needed.
 type timing struct {
 	// watchEvery is the interval for polling heartbeats. blind is the age at which a heartbeat expires, and equals eight
-	// heartbeat intervals. The sum of blind and nearFresh is the maximum staleness that the tier's contract allows.
+	// heartbeat intervals. The sum of blind and localFresh is the maximum staleness that the tier's contract allows.
 	watchEvery, blind time.Duration
-	// nearFresh is the TTL of the in-process cache. A read may also share the result of a running fetch, if that fetch
+	// localFresh is the TTL of the in-process cache. A read may also share the result of a running fetch, if that fetch
 	// began at most this long ago.
-	nearFresh time.Duration
+	localFresh time.Duration
 	// readTimeout limits the wait for a database. After it, the last known value
 	// is returned.
 	readTimeout time.Duration
@@ -47,7 +47,7 @@ type timing struct {
 	recoverEvery time.Duration
 	// doubt is how long a cached operation is trusted although its database has not applied it. After that, a read checks
 	// whether the user was erased or the log lost the record. The value must exceed the aggregators' normal lag. It must
-	// be below the contract's EdgeStaleness minus nearFresh, so that erasures become visible in time.
+	// be below the contract's EdgeStaleness minus localFresh, so that erasures become visible in time.
 	doubt time.Duration
 	// setItems is the minimum number of items for which a read of one counter uses the user's cached set.
 	setItems int
@@ -55,7 +55,7 @@ type timing struct {
 
 func standard() timing {
 	return timing{
-		watchEvery: 250 * time.Millisecond, blind: 2 * time.Second, nearFresh: time.Second,
+		watchEvery: 250 * time.Millisecond, blind: 2 * time.Second, localFresh: time.Second,
 		readTimeout: 2 * time.Second, learn: time.Second, maxCommitWait: 2 * time.Second, askEvery: 20 * time.Millisecond,
 		skipAfter: 200 * time.Millisecond, maxSkipLag: 5 * time.Minute, maxReadPause: 5 * time.Second,
 		fetchesInLag: maxFetchesInLag,

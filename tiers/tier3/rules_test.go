@@ -25,7 +25,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: noApplied, With: "stall", Seed: 4},
 		{Rule: unannounced, With: "cut", Seed: 181},
 		{Rule: noGaps, With: "cut", Seed: 69},
-		{Rule: anyBeat, With: "cut", Seed: 47},
+		{Rule: anyHeartbeat, With: "cut", Seed: 47},
 		{Rule: zeroEnd, With: "leader", Seed: 11},
 		{Rule: noSkip, With: "burst"},
 		{Rule: endlessSkips, With: "burst", Seed: 3},

@@ -47,15 +47,15 @@ type Config struct {
 	Read batch.Config
 	// Append configures the batcher for log appends. Brokers are divided among its lanes.
 	Append batch.Config
-	// NearCounters limits the counters in the in-process cache, and NearBytes its memory. Edges get the memory that
+	// LocalCounters limits the counters in the in-process cache, and LocalBytes its memory. Edges get the memory that
 	// counters do not use.
-	NearCounters int
-	NearBytes    int64
-	// NearFresh is the TTL of the in-process cache. The default and maximum is a second.
-	NearFresh time.Duration
-	// NearItems is the number of items whose counts are kept until they change, unless NearFresh is below its maximum. It
-	// defaults to NearCounters.
-	NearItems int
+	LocalCounters int
+	LocalBytes    int64
+	// LocalFresh is the TTL of the in-process cache. The default and maximum is a second.
+	LocalFresh time.Duration
+	// LocalItems is the number of items whose counts are kept until they change, unless LocalFresh is below its maximum. It
+	// defaults to LocalCounters.
+	LocalItems int
 }
 
 // Service is an instance of tier 3, 4 or 5.
@@ -98,10 +98,10 @@ type Service struct {
 	cache      *sharedcache.Cache
 	countReads *fallback.Counts
 	edgeQueues []edgeQueues // by database
-	beats      []beats      // the latest aggregator heartbeats for each database
+	heartbeats []heartbeats // the latest aggregator heartbeats for each database
 	ends       ends         // the log's end offsets from recent polls
 
-	recentReads  *fallback.Queue[likes.Edge, store.Cell]
+	recentReads  *fallback.Queue[likes.Edge, store.CacheEntry]
 	cacheFailure atomic.Pointer[failure] // the last one
 
 	stop    context.CancelFunc
@@ -116,7 +116,7 @@ func Start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 }
 
 func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks, t timing, without omit) (*Service, error) {
-	fresh, err := localcache.FreshFor(cfg.NearFresh, t.nearFresh)
+	fresh, err := localcache.FreshFor(cfg.LocalFresh, t.localFresh)
 	if err != nil {
 		return nil, err
 	}
@@ -126,8 +126,8 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 		Backends: b, own: own, contract: contract, hooks: hooks, timing: t, without: without,
 		slots: b.follower(), layout: b.logLayout(), parts: b.Log.Partitions(), calls: newGate(),
 	}
-	if n := s.slots.Map().Home.Clusters(); n > len(s.Clusters) || len(s.Clusters) == 0 {
-		return nil, likes.Errorf(likes.ErrInvalid, "the slots name %d databases, and there are %d", n, len(s.Clusters))
+	if n := s.slots.Map().Home.Databases(); n > len(s.Databases) || len(s.Databases) == 0 {
+		return nil, likes.Errorf(likes.ErrInvalid, "the slots name %d databases, and there are %d", n, len(s.Databases))
 	}
 	if err := s.layout.Check(); err != nil {
 		return nil, err
@@ -157,33 +157,33 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 
 // prepareBackends gives each backend a circuit breaker, and each database its record of heartbeats.
 func (s *Service) prepareBackends() {
-	s.LogGuard = breaker.OrTrusted(s.LogGuard)
-	s.CacheGuard = breaker.OrTrusted(s.CacheGuard)
+	s.LogBreaker = breaker.OrTrusted(s.LogBreaker)
+	s.CacheBreaker = breaker.OrTrusted(s.CacheBreaker)
 
-	s.Clusters = slices.Clone(s.Clusters)
-	s.beats = make([]beats, len(s.Clusters))
-	for i := range s.Clusters {
-		s.Clusters[i].Guard = breaker.OrTrusted(s.Clusters[i].Guard)
-		s.beats[i].init(s.parts)
+	s.Databases = slices.Clone(s.Databases)
+	s.heartbeats = make([]heartbeats, len(s.Databases))
+	for i := range s.Databases {
+		s.Databases[i].Breaker = breaker.OrTrusted(s.Databases[i].Breaker)
+		s.heartbeats[i].init(s.parts)
 	}
 
-	s.fetchesInLag = semaphore.NewWeighted(int64(s.timing.fetchesInLag * len(s.Clusters)))
+	s.fetchesInLag = semaphore.NewWeighted(int64(s.timing.fetchesInLag * len(s.Databases)))
 	s.slots.Tell(s.placed)
 }
 
 // openCaches creates the readers of Redis, and the in-process caches, whose entries are used for the time fresh.
 func (s *Service) openCaches(cfg Config, fresh time.Duration) error {
-	s.cache = sharedcache.New(s.Cells, s.CacheGuard, nil)
-	s.sets = usersets.New(s.SetCache, s.CacheGuard, usersets.Source{Whole: s.readUserSets, Items: s.itemsExcept(nil), Some: s.readWritten})
-	s.changes = sharedcache.ChangeLogOf(s.Cells, s.CacheGuard)
-	s.watches = s.changes != nil && s.sets != nil && fresh == s.timing.nearFresh
+	s.cache = sharedcache.New(s.Cache, s.CacheBreaker, nil)
+	s.sets = usersets.New(s.SetCache, s.CacheBreaker, usersets.Source{Whole: s.readUserSets, Items: s.itemsExcept(nil), Some: s.readWritten})
+	s.changes = sharedcache.ChangeLogOf(s.Cache, s.CacheBreaker)
+	s.watches = s.changes != nil && s.sets != nil && fresh == s.timing.localFresh
 
-	recent, edges, err := localcache.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, localcache.OlderCount, olderEdge)
+	recent, edges, err := localcache.Pair[store.Key, likes.Edge](cfg.LocalCounters, cfg.LocalBytes, fresh, localcache.OlderCount, olderEdge)
 	if err != nil {
 		return err
 	}
 	s.edges = edges
-	s.counts = localcache.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters))
+	s.counts = localcache.NewCounts(recent, cmp.Or(cfg.LocalItems, cfg.LocalCounters))
 	s.counts.UseValues(s.Clock.Time)
 
 	s.countFlights = localcache.NewFlights[store.Key, count](fresh)
@@ -194,13 +194,13 @@ func (s *Service) openCaches(cfg Config, fresh time.Duration) error {
 // openFallbacks creates the readers for what the caches lack, and returns their workers.
 func (s *Service) openFallbacks() (workers []func(context.Context)) {
 	s.countReads = fallback.NewCounts(fallback.CountSources{
-		Memory: s.counts, Databases: len(s.Clusters), Home: s.cluster,
+		Memory: s.counts, Databases: len(s.Databases), Home: s.databaseOf,
 		Cached: s.cached, Stored: s.fill, LastCached: s.lastCached, Replicated: s.replicaCounts,
 		Strained: s.strained, Current: s.current, Now: s.latest, Staleness: s.contract.CountStaleness, Timeout: s.timing.readTimeout,
 		Degraded: func(n int) { s.hooks.degraded(Counters, n) },
 	})
-	for cluster := range s.Clusters {
-		queues, theirs := s.newEdgeQueues(cluster)
+	for database := range s.Databases {
+		queues, theirs := s.newEdgeQueues(database)
 		s.edgeQueues = append(s.edgeQueues, queues)
 		workers = append(workers, theirs...)
 	}
@@ -226,8 +226,8 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 	s.readLanes = cfg.Read.Lanes
 	reads := cfg.Read
 	reads.Observe = observe(Snapshots)
-	reads.Lanes *= len(s.Clusters)
-	if edges := s.Clusters[0].EdgeStore; edges != nil && edges.HasFilter() {
+	reads.Lanes *= len(s.Databases)
+	if edges := s.Databases[0].EdgeStore; edges != nil && edges.HasFilter() {
 		s.screens = true
 		reads.Lanes *= 2
 	}
@@ -282,69 +282,69 @@ func (s *Service) Contract() likes.Contract { return s.contract }
 
 // group returns the group of log partitions that receives an item's records. A group has one partition for each stripe,
 // or a single partition if there are no stripes.
-func (s *Service) group(item likes.Item) int   { return s.layout.Group(item) }
-func (s *Service) partition(e likes.Edge) int  { return s.layout.Partition(e) }
-func (s *Service) cluster(item likes.Item) int { return s.slots.Map().Home.Cluster(item) }
+func (s *Service) group(item likes.Item) int      { return s.layout.Group(item) }
+func (s *Service) partition(e likes.Edge) int     { return s.layout.Partition(e) }
+func (s *Service) databaseOf(item likes.Item) int { return s.slots.Map().Home.Database(item) }
 
 // placed receives the newest slot map after a database is polled. It records that database's epoch and the epochs listed in the
 // map. A slot move raises epochs, so this invalidates the entries that were cached from a slot's previous database.
-func (s *Service) placed(m *store.SlotMap, cluster int, epoch likes.Epoch) {
-	s.newEpoch(cluster, epoch)
-	for c := range s.Clusters {
+func (s *Service) placed(m *store.SlotMap, database int, epoch likes.Epoch) {
+	s.newEpoch(database, epoch)
+	for c := range s.Databases {
 		s.newEpoch(c, m.Epoch(c))
 	}
 }
 
 // on queries a database through its circuit breaker. It fails if the database has not confirmed the slot map recently.
-func (s *Service) on(ctx context.Context, cluster int, ask func(context.Context, Database) error) error {
-	c := &s.Clusters[cluster]
-	if err := s.slots.Sure(cluster); err != nil {
+func (s *Service) on(ctx context.Context, database int, ask func(context.Context, Store) error) error {
+	c := &s.Databases[database]
+	if err := s.slots.Sure(database); err != nil {
 		return err
 	}
-	return c.Guard.Do(ctx, func(ctx context.Context) error { return ask(ctx, c.Database) })
+	return c.Breaker.Do(ctx, func(ctx context.Context) error { return ask(ctx, c.Store) })
 }
 
 // isUp reports whether [Service.on] would query a database.
-func (s *Service) isUp(cluster int) bool {
-	return s.Clusters[cluster].Guard.Up() && s.slots.Sure(cluster) == nil
+func (s *Service) isUp(database int) bool {
+	return s.Databases[database].Breaker.Up() && s.slots.Sure(database) == nil
 }
 
 // edgesAt calls [store.Ledger.EdgesAt]. If an edge's slot has moved, it reads the edge from the new database.
-func (s *Service) edgesAt(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
-	return readAt(ctx, s, cluster, edges, parts, out, (*Cluster).EdgesAt,
+func (s *Service) edgesAt(ctx context.Context, database int, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
+	return readAt(ctx, s, database, edges, parts, out, (*Database).EdgesAt,
 		func(e likes.Edge) likes.Item { return e.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
 }
 
 // countsAt calls [store.Ledger.CountsAt]. If a counter's slot has moved, it reads the counter from the new database.
-func (s *Service) countsAt(ctx context.Context, cluster int, keys []store.Key, parts []int, out []store.CountRow) error {
-	return readAt(ctx, s, cluster, keys, parts, out, (*Cluster).CountsAt,
+func (s *Service) countsAt(ctx context.Context, database int, keys []store.Key, parts []int, out []store.CountRow) error {
+	return readAt(ctx, s, database, keys, parts, out, (*Database).CountsAt,
 		func(k store.Key) likes.Item { return k.Item }, func(r store.CountRow) likes.Epoch { return r.Version.Epoch })
 }
 
 // readAt reads rows and records the database's epoch. A database raises its epoch when it gives up slots, so readAt
 // reloads the slot map when it sees a new epoch. Rows of moved items are then read from their new owner.
-func readAt[K, R any](ctx context.Context, s *Service, cluster int, keys []K, parts []int, out []R,
-	read func(c *Cluster, ctx context.Context, topic string, keys []K, parts []int, out []R) error, item func(K) likes.Item, epoch func(R) likes.Epoch,
+func readAt[K, R any](ctx context.Context, s *Service, database int, keys []K, parts []int, out []R,
+	read func(c *Database, ctx context.Context, topic string, keys []K, parts []int, out []R) error, item func(K) likes.Item, epoch func(R) likes.Epoch,
 ) error {
-	err := s.on(ctx, cluster, func(ctx context.Context, _ Database) error {
-		return read(&s.Clusters[cluster], ctx, s.Topic, keys, parts, out)
+	err := s.on(ctx, database, func(ctx context.Context, _ Store) error {
+		return read(&s.Databases[database], ctx, s.Topic, keys, parts, out)
 	})
 	if err != nil || len(keys) == 0 {
 		return err
 	}
 
 	e := epoch(out[0])
-	if s.slots.Behind(cluster, e) {
-		if err := s.slots.Look(ctx, cluster); err != nil {
+	if s.slots.Behind(database, e) {
+		if err := s.slots.Look(ctx, database); err != nil {
 			return err
 		}
 	}
-	s.newEpoch(cluster, e)
+	s.newEpoch(database, e)
 
 	home := &s.slots.Map().Home
 	moved := make(map[int][]int) // indexes into keys, grouped by new database
 	for i, k := range keys {
-		if c := home.Cluster(item(k)); c != cluster {
+		if c := home.Database(item(k)); c != database {
 			moved[c] = append(moved[c], i)
 		}
 	}
@@ -372,7 +372,7 @@ func (s *Service) Likers(ctx context.Context, c likes.Counter, item likes.Item, 
 	if err := s.arrived(ctx, func(e likes.Edge) bool { return e.Counter == c && e.Item == item }); err != nil {
 		return nil, "", err
 	}
-	if s.edgeLag(s.cluster(item), s.group(item)) > s.contract.CountStaleness {
+	if s.edgeLag(s.databaseOf(item), s.group(item)) > s.contract.CountStaleness {
 		listing.Late(ctx)
 	}
 	return listing.Likers(ctx, lister{s}, c, item, cur, limit)
@@ -384,9 +384,9 @@ func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 		return nil, "", err
 	}
 	home := &s.slots.Map().Home
-	for cluster := range s.Clusters {
+	for database := range s.Databases {
 		for g := range s.layout.Groups() {
-			if s.layout.Holds(home, cluster, g) && s.edgeLag(cluster, g) > s.contract.CountStaleness {
+			if s.layout.Holds(home, database, g) && s.edgeLag(database, g) > s.contract.CountStaleness {
 				listing.Late(ctx)
 			}
 		}
@@ -409,9 +409,9 @@ func (s *Service) arrived(ctx context.Context, of func(likes.Edge) bool) error {
 		if !at.Erased && at.Clock < v.Clock && at.Count.Offset() <= t.offset && !t.lost(at.Count.Version.Epoch) {
 			return errNotYet(v)
 		}
-		c := s.cluster(v.Edge.Item)
-		if edges := s.Clusters[c].EdgeStore; edges != nil {
-			if err := s.on(ctx, c, func(ctx context.Context, _ Database) error { return edges.FlushEdge(ctx, v.Edge) }); err != nil {
+		c := s.databaseOf(v.Edge.Item)
+		if edges := s.Databases[c].EdgeStore; edges != nil {
+			if err := s.on(ctx, c, func(ctx context.Context, _ Store) error { return edges.FlushEdge(ctx, v.Edge) }); err != nil {
 				return err
 			}
 		}
@@ -424,7 +424,7 @@ type lister struct{ s *Service }
 
 // Likers asks the item's database.
 func (l lister) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) (page []likes.Member, err error) {
-	err = l.s.on(ctx, l.s.cluster(item), func(ctx context.Context, db Database) error {
+	err = l.s.on(ctx, l.s.databaseOf(item), func(ctx context.Context, db Store) error {
 		page, err = db.Likers(ctx, c, item, after, limit)
 		return err
 	})
@@ -434,13 +434,13 @@ func (l lister) Likers(ctx context.Context, c likes.Counter, item likes.Item, af
 // LikedBy merges a page from each database. It fails if one is down, because a partial page would look complete.
 func (l lister) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
 	if l.s.Stripes > 0 { // all databases use the same edge store
-		return l.s.Clusters[0].LikedBy(ctx, c, user, after, limit)
+		return l.s.Databases[0].LikedBy(ctx, c, user, after, limit)
 	}
-	pages := make([][]likes.Member, len(l.s.Clusters))
+	pages := make([][]likes.Member, len(l.s.Databases))
 	home := &l.s.slots.Map().Home
-	err := l.s.each(func(cluster int) error {
-		return l.s.on(ctx, cluster, func(ctx context.Context, db Database) (err error) {
-			pages[cluster], err = likedHere(ctx, db, home, cluster, c, user, after, limit)
+	err := l.s.each(func(database int) error {
+		return l.s.on(ctx, database, func(ctx context.Context, db Store) (err error) {
+			pages[database], err = likedHere(ctx, db, home, database, c, user, after, limit)
 			return err
 		})
 	})
@@ -453,7 +453,7 @@ func (l lister) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 }
 
 // likedHere returns a page of a user's likes from one database. It skips rows whose slots belong to another database.
-func likedHere(ctx context.Context, db Database, home *shard.Map, cluster int, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
+func likedHere(ctx context.Context, db Store, home *shard.Map, database int, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
 	for {
 		all, err := db.LikedBy(ctx, c, user, after, limit)
 		if err != nil {
@@ -461,7 +461,7 @@ func likedHere(ctx context.Context, db Database, home *shard.Map, cluster int, c
 		}
 		for _, m := range all {
 			after = m.Edge.Item
-			if home.Cluster(after) == cluster {
+			if home.Database(after) == database {
 				page = append(page, m)
 			}
 		}
@@ -472,8 +472,8 @@ func likedHere(ctx context.Context, db Database, home *shard.Map, cluster int, c
 }
 
 // each runs f for every database concurrently.
-func (s *Service) each(f func(cluster int) error) error {
-	errs := make([]error, len(s.Clusters))
+func (s *Service) each(f func(database int) error) error {
+	errs := make([]error, len(s.Databases))
 	var rest sync.WaitGroup
 	for i := range errs[1:] {
 		rest.Go(func() { errs[i+1] = f(i + 1) })
@@ -485,7 +485,7 @@ func (s *Service) each(f func(cluster int) error) error {
 
 // applied returns, for each partition, the offset of the first record that a database has
 // not applied.
-func (s *Service) applied(ctx context.Context, db Database) ([]int64, error) {
+func (s *Service) applied(ctx context.Context, db Store) ([]int64, error) {
 	all, err := db.Progress(ctx, s.Topic)
 	next := make([]int64, s.parts)
 	for _, p := range all {

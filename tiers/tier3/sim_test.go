@@ -159,7 +159,7 @@ func (k *instance) quit(ctx context.Context) {
 func (r *run) hire(t *testing.T, n int) {
 	r.lives++
 	k := r.node("worker", n, r.lives)
-	cfg := tier3.AggregatorConfig{Member: k.Name, Life: life, Lanes: 1 + int(r.Seed%2), MaxEvents: 1 + r.rng.IntN(8), Remembered: time.Hour}
+	cfg := tier3.AggregatorConfig{Member: k.Name, LeaseTTL: life, Lanes: 1 + int(r.Seed%2), MaxEvents: 1 + r.rng.IntN(8), Remembered: time.Hour}
 	if r.On("burst") {
 		cfg.MaxEvents = 4096
 	}
@@ -170,8 +170,8 @@ func (r *run) hire(t *testing.T, n int) {
 func start(t *testing.T, k *node, cfg tier3.AggregatorConfig, hooks tier3.AggregatorHooks, ends *sync.WaitGroup) *worker {
 	c := clock.New(uint16(100 + k.N)) //nolint:gosec // a few
 	b := tier3.Backends{
-		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
-		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog, SetCache: k.setCache(), Standby: k.standby.Load, Stored: k.shorten,
+		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cache: k.countCache(), Recents: simtest.Recents{Node: k.Node}, Heartbeats: heartbeats{k}, Clock: c,
+		CacheBreaker: &simtest.Breaker{Limit: time.Minute}, LogBreaker: k.ofLog, SetCache: k.setCache(), Standby: k.standby.Load, Stored: k.shorten,
 		SetSlot: k.setSlot, Brokers: queue{k},
 	}
 	for _, db := range k.dbs {
@@ -180,15 +180,15 @@ func start(t *testing.T, k *node, cfg tier3.AggregatorConfig, hooks tier3.Aggreg
 		if k.maps != nil {
 			of.Slots = k.maps[db.n]
 		}
-		b.Clusters = append(b.Clusters, of)
+		b.Databases = append(b.Databases, of)
 	}
 	a, err := tier3.StartAggregatorWithout(b, letters{queue{k}}, cfg, hooks, k.broken.omit())
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	ends.Go(func() { k.followClock(ctx, c) })
-	ends.Go(func() { k.buildFilters(ctx, b.Clusters) })
+	ends.Go(func() { k.buildFilters(ctx, b.Databases) })
 	if k.On("rollback") {
-		ends.Go(func() { k.runRecounters(ctx, b.Clusters) })
+		ends.Go(func() { k.runRecounters(ctx, b.Databases) })
 	}
 	return &worker{node: k, Aggregator: a, stop: stop}
 }
@@ -286,8 +286,8 @@ func (r *run) apply(ctx context.Context, k *instance, m likes.Mutation) bool {
 		r.Wrong("a clock is earlier than its call") // it would lose to what was acknowledged just before
 	}
 	if c := res.Count; acked && c.Source != 0 {
-		r.judgeOwn(r.dbs[r.slots.Cluster(m.Edge.Item)], store.Key{Counter: m.Edge.Counter, Item: m.Edge.Item},
-			store.CellValue{Epoch: c.Version.Epoch, Version: c.Version.N, N: c.N}, o, "a reply")
+		r.judgeOwn(r.dbs[r.slots.Database(m.Edge.Item)], store.Key{Counter: m.Edge.Counter, Item: m.Edge.Item},
+			store.CacheValue{Epoch: c.Version.Epoch, Version: c.Version.N, N: c.N}, o, "a reply")
 	}
 	r.End(o, acked, res)
 	return acked
@@ -365,7 +365,7 @@ func (r *run) fault(t *testing.T) {
 			r.quiet = now.Add(span / 2)
 		}
 	case "evict":
-		of := r.Redis.Cells
+		of := r.Redis.Entries
 		if r.rng.IntN(3) == 0 {
 			of = r.Redis.Recents
 		}
@@ -444,7 +444,7 @@ func (r *run) importOne() {
 	item := r.items[r.rng.IntN(len(r.items))]
 	m := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: item, User: likes.UserID(1000 + len(r.imported))}, Fixed: likes.ClockAt(time.Now(), 9)}
 	r.imported = append(r.imported, m)
-	db, key := r.dbs[r.slots.Cluster(item)], store.Key{Counter: likes.Likes, Item: item}
+	db, key := r.dbs[r.slots.Database(item)], store.Key{Counter: likes.Likes, Item: item}
 	db.edges[m.Edge] = likes.Register{Liked: true, Clock: m.Fixed}
 	db.counts[key]++
 	db.dirty.Rows = append(db.dirty.Rows, db.dirty.Next(m.Edge))

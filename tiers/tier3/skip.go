@@ -56,7 +56,7 @@ func (s *Service) skipsRead(c *call) bool {
 		if !o.issued { // an import must not put the rows of erased users into the log
 			return false
 		}
-		lag = max(lag, s.edgeLag(s.cluster(o.Edge.Item), s.group(o.Edge.Item)))
+		lag = max(lag, s.edgeLag(s.databaseOf(o.Edge.Item), s.group(o.Edge.Item)))
 	}
 
 	// Do not skip if a database is far behind. Waiting for the reads slows the clients down before records expire from the log.

@@ -643,7 +643,7 @@ func TestAnInstanceThatHasMissedAMove(t *testing.T) {
 	require.NoError(t, settled(t.Context(), all))
 	moved, _, err := all[0].dbs[0].SlotMap(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, 1, moved.Home.Cluster(item))
+	require.Equal(t, 1, moved.Home.Database(item))
 	held.Store(false) // but its own turn to ask has not come
 	for {
 		n := behind.Counts(t.Context(), likes.Likes, []likes.Item{item}, []likes.Version{r.Version})[0]

@@ -96,21 +96,21 @@ func (w *world) layout() shard.Layout {
 }
 
 // cluster returns a database as a process sees it.
-func (k *node) cluster(db *database) tier3.Cluster {
-	guard := &simtest.Guard{Limit: 2 * time.Second}
+func (k *node) cluster(db *database) tier3.Database {
+	guard := &simtest.Breaker{Limit: 2 * time.Second}
 	if k.split == nil {
-		return tier3.Cluster{Database: ledger{k, db}, Sets: k.setSource(db), Guard: guard}
+		return tier3.Database{Store: ledger{k, db}, Sets: k.setSource(db), Breaker: guard}
 	}
 	counts := countLedger{ledger: ledger{k, db}}
 	l := tier4.NewLedger(counts, tier4.LedgerConfig{
 		Recounts: counts,
-		Topic:    "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second},
+		Topic:    "likes", Layout: k.layout(), Registers: registers{node: k}, Breaker: &simtest.Breaker{Limit: 2 * time.Second},
 		Filter: edgefilter.New(db.n, edgefilter.Config{Layout: k.layout(), Log: queue{k}, Cache: blockCache{k}}),
 	})
 	k.split.mu.Lock()
 	defer k.split.mu.Unlock()
 	k.split.ledgers = append(k.split.ledgers, l)
-	return tier3.Cluster{Database: l, EdgeStore: l, Sets: l, Guard: tier4.DatabaseGuard{Breaker: guard}}
+	return tier3.Database{Store: l, EdgeStore: l, Sets: l, Breaker: tier4.DatabaseBreaker{Breaker: guard}}
 }
 
 // registers is Cassandra: each register is written by itself, and may land late.
@@ -154,7 +154,7 @@ func (r registers) ByItem(ctx context.Context, k store.Key, _ likes.UserID, _ in
 
 func (r registers) Put(ctx context.Context, rs []store.SlotEdge) error {
 	if r.split.readOnly.Load() {
-		return simtest.Away("Cassandra")
+		return simtest.Down("Cassandra")
 	}
 	for _, e := range rs {
 		if err := r.step(ctx, r.split.cassandra, "write", func() error { r.split.cassandra.replay(e.Write()); return nil }); err != nil {
@@ -180,7 +180,7 @@ type countLedger struct {
 func (l countLedger) writesOf(w store.Window) (ws []store.Write) {
 	for _, a := range w.Advances {
 		for _, r := range l.logs[a.Partition][a.From:a.To] {
-			if m := parse(r); m.Op != likes.Add && l.slots.Cluster(m.Edge.Item) == l.n {
+			if m := parse(r); m.Op != likes.Add && l.slots.Database(m.Edge.Item) == l.n {
 				ws = append(ws, store.Write{Edge: m.Edge, Liked: m.Op == likes.Set, Clock: m.Fixed, LikedAt: m.LikedAt})
 			}
 		}
@@ -285,7 +285,7 @@ func (l countLedger) ReadCounts(ctx context.Context, q store.CountQuery) (store.
 	return snap, err
 }
 
-func (l countLedger) ClearRedo(ctx context.Context, _ string, s store.Share) error {
+func (l countLedger) ClearRedo(ctx context.Context, _ string, s store.PartitionLease) error {
 	return l.step(ctx, l.database, "clean", func() error {
 		if r := l.shares[s.Partition]; r.Epoch == s.Epoch && r.Next == s.Next {
 			l.redo[s.Partition] = nil
@@ -297,7 +297,7 @@ func (l countLedger) ClearRedo(ctx context.Context, _ string, s store.Share) err
 // reshape promotes a counter, or folds it.
 func (r *run) reshape() {
 	k := store.Key{Counter: likes.Likes, Item: r.items[r.rng.IntN(len(r.items))]}
-	db := r.dbs[r.slots.Cluster(k.Item)]
+	db := r.dbs[r.slots.Database(k.Item)]
 	generation := store.Generation(db.sum(k).Version) + 1
 	db.rewrite(k, generation)
 	r.Say("item %d has generation %d", k.Item.ID, generation)
@@ -311,13 +311,13 @@ func (db *database) rewrite(k store.Key, generation int64) {
 		}
 	}
 	db.rows[k] = row
-	db.dirty.Rows = append(db.dirty.Rows, db.dirty.Next(store.CellKey{Counter: k.Counter, Item: k.Item}))
+	db.dirty.Rows = append(db.dirty.Rows, db.dirty.Next(store.CacheKey{Counter: k.Counter, Item: k.Item}))
 	db.counted(k)
 }
 
 // cachedRight says whether a cache entry may be there at rest. A shard of another generation may,
 // since nobody reads it.
-func (db *database) cachedRight(k store.Key, v store.CellValue) bool {
+func (db *database) cachedRight(k store.Key, v store.CacheValue) bool {
 	if db.rows == nil {
 		return v.N == db.counts[k]
 	}

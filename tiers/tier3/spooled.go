@@ -50,7 +50,7 @@ func (s *Service) replaySpool(ctx context.Context) {
 
 // wholeLogUp reports whether every leader answers. A replay that fails for one would append the others' records again and again.
 func (s *Service) wholeLogUp() bool {
-	return s.LogGuard.Up() && (s.Brokers == nil || len(s.Brokers.NodesDown()) == 0)
+	return s.LogBreaker.Up() && (s.Brokers == nil || len(s.Brokers.NodesDown()) == 0)
 }
 
 // relog appends spooled operations to the log. It never spools them again.

@@ -51,7 +51,7 @@ type countedRecents struct {
 	reads *atomic.Int64
 }
 
-func (c countedRecents) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
+func (c countedRecents) Get(ctx context.Context, keys []store.CacheKey, out []store.CacheEntry) {
 	c.reads.Add(1)
 	<-time.After(5 * time.Millisecond)
 	c.Recents.Get(ctx, keys, out)

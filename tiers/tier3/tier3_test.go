@@ -103,7 +103,7 @@ func (f servers) start(tb testing.TB, n int) *process {
 	require.NoError(tb, err)
 	b := tier3.Backends{
 		Slots: even, Topic: f.topic, Clock: p.clock,
-		CacheGuard: &simtest.Guard{Limit: f.within(time.Second)}, LogGuard: &simtest.Guard{Limit: f.within(3 * time.Second)},
+		CacheBreaker: &simtest.Breaker{Limit: f.within(time.Second)}, LogBreaker: &simtest.Breaker{Limit: f.within(3 * time.Second)},
 	}
 	var all []multidb.Member
 	var maps []store.SlotMaps
@@ -111,12 +111,12 @@ func (f servers) start(tb testing.TB, n int) *process {
 		db, err := postgres.Open(ctx, postgres.Config{DSN: dsn, MaxConns: 8, Writers: 5, StatementTimeout: f.within(2 * time.Second), Cached: true})
 		require.NoError(tb, err)
 		p.dbs, all, maps = append(p.dbs, db), append(all, db), append(maps, db)
-		b.Clusters = append(b.Clusters, tier3.Cluster{Database: db, Sets: db, Guard: &simtest.Guard{Limit: f.within(3 * time.Second)}})
+		b.Databases = append(b.Databases, tier3.Database{Store: db, Sets: db, Breaker: &simtest.Breaker{Limit: f.within(3 * time.Second)}})
 	}
 	follower := slots.Static(even)
 	if f.follow {
 		for i := range maps {
-			if b.Clusters[i].Slots = maps[i]; f.maps != nil {
+			if b.Databases[i].Slots = maps[i]; f.maps != nil {
 				maps[i] = f.maps(maps[i])
 			}
 		}
@@ -130,7 +130,7 @@ func (f servers) start(tb testing.TB, n int) *process {
 	cfg.Prefix, cfg.Timeout = f.prefix, f.within(200*time.Millisecond) // the machine of a test has other things to do
 	p.cells, err = redis.Open(ctx, cfg)
 	require.NoError(tb, err)
-	b.Cells, b.Recents, b.Beats, b.SetCache = p.cells, p.cells.Recents(), p.cells, p.cells
+	b.Cache, b.Recents, b.Heartbeats, b.SetCache = p.cells, p.cells.Recents(), p.cells, p.cells
 	for topic, l := range map[string]**kafka.Log{f.topic: &p.log, f.topic + "-dead": &p.dead} {
 		cfg := configtest.Kafka(topic, f.kafka)
 		cfg.Partitions, cfg.Replication, cfg.MinISR = partitions, 1, 1
@@ -154,16 +154,16 @@ func (f servers) start(tb testing.TB, n int) *process {
 		p.clock.Follow(ctx, p.dbs[0].Now, time.Second, func(error) {})
 	}()
 	p.Service, err = tier3.StartTimed(b, own, tiers.Tier3(), tier3.Config{
-		Read:         batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: f.within(4 * time.Second)},
-		Append:       batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: f.within(4 * time.Second)},
-		NearCounters: 10_000, NearBytes: 8 << 20,
+		Read:          batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: f.within(4 * time.Second)},
+		Append:        batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: f.within(4 * time.Second)},
+		LocalCounters: 10_000, LocalBytes: 8 << 20,
 	}, tier3.Hooks{Watched: func(time.Duration, error) { p.polls.Add(1) }}, tier3.Timing{
-		NearFresh: shortly, WatchEvery: shortly, ReadTimeout: f.within(2 * time.Second), WaitMost: f.within(2 * time.Second),
+		LocalFresh: shortly, WatchEvery: shortly, ReadTimeout: f.within(2 * time.Second), WaitMost: f.within(2 * time.Second),
 		Learn: f.within(time.Second),
 	})
 	require.NoError(tb, err)
 	p.aggregator, err = tier3.StartAggregator(b, p.dead, tier3.AggregatorConfig{
-		Member: fmt.Sprintf("%d-%p", n, p), Life: time.Second, Lanes: 2, MaxEvents: 256, Remembered: time.Hour,
+		Member: fmt.Sprintf("%d-%p", n, p), LeaseTTL: time.Second, Lanes: 2, MaxEvents: 256, Remembered: time.Hour,
 	}, tier3.AggregatorHooks{})
 	require.NoError(tb, err)
 	require.Eventually(tb, func() bool { _, ok := p.clock.Bound(); return ok }, time.Minute, time.Millisecond)
@@ -226,7 +226,7 @@ func onTier3(kind servers) tiertest.Harness {
 			if err != nil {
 				return err
 			}
-			return tiertest.Drift(ctx, f.dsns[slots.Cluster(k.Item)], k, n)
+			return tiertest.Drift(ctx, f.dsns[slots.Database(k.Item)], k, n)
 		}
 		if f.breaks {
 			c.Faults = []tiertest.Fault{

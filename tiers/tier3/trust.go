@@ -48,24 +48,24 @@ func (v vouched) and(other vouched) vouched {
 }
 
 // vouchedBy returns the times of one heartbeat.
-func vouchedBy(b *store.Beat) vouched {
+func vouchedBy(b *store.Heartbeat) vouched {
 	return vouched{max(b.At.UnixMicro(), 0), max(b.Applied.UnixMicro(), 0)}
 }
 
-// runBeats holds a partition's last heartbeat with a SetRun, and the last such heartbeat that was not partial.
-type runBeats struct{ newest, whole store.Beat }
+// runHeartbeats holds a partition's last heartbeat with a SetRun, and the last such heartbeat that was not partial.
+type runHeartbeats struct{ newest, whole store.Heartbeat }
 
-func (r *runBeats) record(b store.Beat) {
+func (r *runHeartbeats) record(b store.Heartbeat) {
 	if b.SetRun == 0 {
 		return
 	}
-	replaceBeat(&r.newest, b)
+	replaceHeartbeat(&r.newest, b)
 	if !b.Partial {
-		replaceBeat(&r.whole, b)
+		replaceHeartbeat(&r.whole, b)
 	}
 }
 
-func replaceBeat(last *store.Beat, b store.Beat) {
+func replaceHeartbeat(last *store.Heartbeat, b store.Heartbeat) {
 	if !b.At.After(last.At) {
 		return
 	}
@@ -75,9 +75,9 @@ func replaceBeat(last *store.Beat, b store.Beat) {
 	*last = b
 }
 
-func sameRun(a, b *store.Beat) bool { return a.Epoch == b.Epoch && a.SetRun == b.SetRun }
+func sameRun(a, b *store.Heartbeat) bool { return a.Epoch == b.Epoch && a.SetRun == b.SetRun }
 
-func (r *runBeats) shared() vouched {
+func (r *runHeartbeats) shared() vouched {
 	if !sameRun(&r.newest, &r.whole) {
 		return vouched{}
 	}
@@ -87,8 +87,8 @@ func (r *runBeats) shared() vouched {
 // epochs returns a hash of the epochs of all databases, including the epochs listed in the slot map.
 func (s *Service) epochs() (g usersets.Generation) {
 	m := s.slots.Map()
-	for c := range s.Clusters {
-		g = g.With(s.beats[c].epoch.Load()).With(int64(m.Epoch(c)))
+	for c := range s.Databases {
+		g = g.With(s.heartbeats[c].epoch.Load()).With(int64(m.Epoch(c)))
 	}
 	return g
 }
@@ -98,7 +98,7 @@ func (s *Service) epochs() (g usersets.Generation) {
 func (s *Service) judgeTrust() *trust {
 	t := &trust{epochs: s.epochs(), home: &s.slots.Map().Home, layout: s.layout, all: vouchedForAll()}
 	t.generation = t.epochs
-	for c := range s.Clusters {
+	for c := range s.Databases {
 		if !s.addRuns(t, c) {
 			return nil
 		}
@@ -116,14 +116,14 @@ func (s *Service) judgeTrust() *trust {
 }
 
 // addRuns adds a database's heartbeats to the generation, and reports whether all are of its epoch.
-func (s *Service) addRuns(t *trust, cluster int) bool {
-	of := &s.beats[cluster]
+func (s *Service) addRuns(t *trust, database int) bool {
+	of := &s.heartbeats[database]
 	for p := range of.runs {
-		if p < s.parts && !s.layout.Holds(t.home, cluster, p) {
+		if p < s.parts && !s.layout.Holds(t.home, database, p) {
 			continue
 		}
 		b := &of.runs[p].newest
-		if b.SetRun == 0 || int64(b.Epoch) != of.epoch.Load() || s.slots.Behind(cluster, b.Epoch) {
+		if b.SetRun == 0 || int64(b.Epoch) != of.epoch.Load() || s.slots.Behind(database, b.Epoch) {
 			return false
 		}
 		t.generation = t.generation.With(b.SetRun)
@@ -135,8 +135,8 @@ func (s *Service) addRuns(t *trust, cluster int) bool {
 	return true
 }
 
-func (s *Service) judgeGroup(t *trust, cluster, group int) groupTrust {
-	runs := s.beats[cluster].runs
+func (s *Service) judgeGroup(t *trust, database, group int) groupTrust {
+	runs := s.heartbeats[database].runs
 	swept := runs[s.parts].newest.At.UnixMicro()
 	announced := vouched{swept, swept}
 	shared := announced
@@ -159,7 +159,7 @@ func (s *Service) ageOf(v vouched) localcache.Age {
 func (s *Service) keepsUp(v vouched) bool { return s.isRecent(time.UnixMicro(min(v.at, v.applied))) }
 
 func (t *trust) of(item likes.Item) *groupTrust {
-	return &t.groups[t.home.Cluster(item)][t.layout.Group(item)]
+	return &t.groups[t.home.Database(item)][t.layout.Group(item)]
 }
 
 // ages is a [localcache.Ages].
@@ -205,7 +205,7 @@ const (
 func (s *Service) cacheState() cacheState {
 	t := s.currentTrust()
 	switch {
-	case t == nil || t.partial || !s.CacheGuard.Up():
+	case t == nil || t.partial || !s.CacheBreaker.Up():
 		return cachesStrained
 	case s.watches && s.counts.Strained(int64(t.generation)):
 		return cachesStrained
@@ -225,11 +225,11 @@ func (s *Service) onlyLags(t *trust) bool {
 	if !s.ageOf(t.all).Trusted || s.without.lagIsStrain {
 		return false
 	}
-	for cluster := range s.Clusters {
-		if !s.isUp(cluster) {
+	for database := range s.Databases {
+		if !s.isUp(database) {
 			return false
 		}
 	}
-	edges := s.Clusters[0].EdgeStore
+	edges := s.Databases[0].EdgeStore
 	return edges == nil || edges.EdgeStoreUp()
 }

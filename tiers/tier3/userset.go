@@ -120,26 +120,26 @@ func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit 
 // anyDatabase chooses a database for a user, if possible one that is up. From tier 4 on each can answer for all items,
 // since all use the same edge store and know the erased users.
 func (s *Service) anyDatabase(user likes.UserID) int {
-	cluster := shard.Stripe(user, len(s.Clusters))
-	for tries := 1; tries < len(s.Clusters) && !s.isUp(cluster); tries++ {
-		cluster = (cluster + 1) % len(s.Clusters)
+	database := shard.Stripe(user, len(s.Databases))
+	for tries := 1; tries < len(s.Databases) && !s.isUp(database); tries++ {
+		database = (database + 1) % len(s.Databases)
 	}
-	return cluster
+	return database
 }
 
-func (s *Service) setsIn(cluster int) usersets.Database {
+func (s *Service) setsIn(database int) usersets.Database {
 	guard := func(ctx context.Context, ask func(context.Context) error) error {
-		return s.on(ctx, cluster, func(ctx context.Context, _ Database) error { return ask(ctx) })
+		return s.on(ctx, database, func(ctx context.Context, _ Store) error { return ask(ctx) })
 	}
-	return usersets.Database{Edges: s.Clusters[cluster].Sets, Guard: guard, Others: len(s.Clusters) - 1}
+	return usersets.Database{Edges: s.Databases[database].Sets, Guard: guard, Others: len(s.Databases) - 1}
 }
 
 // itemsExcept returns a reader of a user's items in all other databases. Rows that a slot move has left behind do no harm.
 func (s *Service) itemsExcept(except []int) func(context.Context, likes.UserID) ([]likes.Item, error) {
 	var databases []usersets.Database
-	for cluster := range s.Clusters {
-		if !slices.Contains(except, cluster) {
-			databases = append(databases, s.setsIn(cluster))
+	for database := range s.Databases {
+		if !slices.Contains(except, database) {
+			databases = append(databases, s.setsIn(database))
 		}
 	}
 	return s.lister.In(databases...)
@@ -147,7 +147,7 @@ func (s *Service) itemsExcept(except []int) func(context.Context, likes.UserID) 
 
 func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []likes.UserID, limit int) []usersets.Edges {
 	home := &s.slots.Map().Home
-	parts := make([][]usersets.Edges, len(s.Clusters))
+	parts := make([][]usersets.Edges, len(s.Databases))
 	// One database is enough to show that a history is long, which saves most visits a statement in every other.
 	first := s.anyDatabase(users[0])
 	if !slices.Contains(except, first) {
@@ -156,17 +156,17 @@ func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []
 			return parts[first]
 		}
 	}
-	_ = s.each(func(cluster int) error { // each user has their own error
-		if cluster != first && !slices.Contains(except, cluster) {
-			parts[cluster] = s.setsIn(cluster).Read(ctx, users, limit)
+	_ = s.each(func(database int) error { // each user has their own error
+		if database != first && !slices.Contains(except, database) {
+			parts[database] = s.setsIn(database).Read(ctx, users, limit)
 		}
 		return nil
 	})
 	all := make([]usersets.Edges, len(users))
-	for cluster, part := range parts {
+	for database, part := range parts {
 		for i, found := range part {
 			if len(found.All) < limit { // a truncated result stays unfiltered, so that the caller sees that the limit was reached
-				found.All = slices.DeleteFunc(found.All, func(e store.SlotEdge) bool { return home.Cluster(e.Item) != cluster })
+				found.All = slices.DeleteFunc(found.All, func(e store.SlotEdge) bool { return home.Database(e.Item) != database })
 			}
 			all[i].All = append(all[i].All, found.All...)
 			all[i].Long = all[i].Long || found.Long
@@ -176,14 +176,14 @@ func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []
 	return all
 }
 
-// readWritten reads edges of one user. Unlike Database.Registers, it never misses a committed window.
+// readWritten reads edges of one user. Unlike Store.Registers, it never misses a committed window.
 func (s *Service) readWritten(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
-	at, parts := make([][]int, len(s.Clusters)), make([]int, len(edges))
+	at, parts := make([][]int, len(s.Databases)), make([]int, len(edges))
 	for i, e := range edges {
-		c := s.cluster(e.Item)
+		c := s.databaseOf(e.Item)
 		at[c], parts[i] = append(at[c], i), s.partition(e)
 	}
-	storedEdges := func(c *Cluster, ctx context.Context, topic string, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
+	storedEdges := func(c *Database, ctx context.Context, topic string, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
 		if c.EdgeStore != nil {
 			return c.EdgeStore.StoredEdges(ctx, topic, edges, parts, out)
 		}

@@ -46,7 +46,7 @@ func (r *run) storeOldLikes() {
 	for _, user := range r.users {
 		for _, e := range simtest.OldLikes(user) {
 			r.imported = append(r.imported, likes.Mutation{Op: likes.Set, Edge: e, Fixed: 1})
-			r.dbs[r.slots.Cluster(e.Item)].edges[e] = likes.Register{Liked: true, Clock: 1}
+			r.dbs[r.slots.Database(e.Item)].edges[e] = likes.Register{Liked: true, Clock: 1}
 		}
 	}
 }
@@ -63,10 +63,10 @@ func (k *node) setCache() store.SetCache {
 }
 
 // countCache has a log of changed counts in runs with sets.
-func (k *node) countCache() store.Cells {
-	plain := simtest.Cells{Node: k.Node}
-	if k.sets && slices.Contains([]variant{intact, unannounced, noGaps, shardValue, anyBeat, partialWhole, noRepeat}, k.broken) {
-		return simtest.Watched{Cells: plain, NoConfirm: k.broken == unannounced, NoGaps: k.broken == noGaps}
+func (k *node) countCache() store.SharedCache {
+	plain := simtest.SharedCache{Node: k.Node}
+	if k.sets && slices.Contains([]variant{intact, unannounced, noGaps, shardValue, anyHeartbeat, partialWhole, noRepeat}, k.broken) {
+		return simtest.Watched{SharedCache: plain, NoConfirm: k.broken == unannounced, NoGaps: k.broken == noGaps}
 	}
 	return plain
 }
@@ -77,7 +77,7 @@ type slowSets struct {
 	stalls bool
 }
 
-func (s slowSets) PutSet(ctx context.Context, user likes.UserID, lease store.MarkID, data string) error {
+func (s slowSets) PutSet(ctx context.Context, user likes.UserID, lease store.LeaseID, data string) error {
 	if s.stalls {
 		<-time.After(s.Between("put", 0, time.Second))
 	}
@@ -139,7 +139,7 @@ func TestHas_UsesNoSetBeyondTheContract(t *testing.T) {
 }
 
 func withHistories(b *tier3.Backends, _ *tier3.Own) {
-	b.Clusters[0].Sets = simtest.Histories{SetSource: b.Clusters[0].Sets}
+	b.Databases[0].Sets = simtest.Histories{SetSource: b.Databases[0].Sets}
 }
 
 func TestHas_ALikeFromTheSpoolStaysUntilItIsApplied(t *testing.T) {

@@ -16,7 +16,7 @@ type count = localcache.Count
 
 // edge is an edge in the in-process cache. Its version is its clock.
 type edge struct {
-	store.CellValue
+	store.CacheValue
 	since int64 // when the like began, in microseconds since 1970; 0 if unknown
 	stale bool
 	// erased means that the user is erased, which overrides every other state.
@@ -36,12 +36,12 @@ func (s *Service) answer(item likes.Item, c *count, source likes.Source, bound i
 	return likes.Count{N: c.N, AsOf: asOf, Source: source, Version: likes.CountVersion{Epoch: c.Epoch, N: c.Version}}
 }
 
-// verified asks [Cluster.Verified] of an item's database.
+// verified asks [Store.Verified] of an item's database.
 func (s *Service) verified(item likes.Item, epoch likes.Epoch, asOf time.Time) bool {
 	if s.Stripes == 0 { // counts and edges are in one transaction
 		return true
 	}
-	verified := s.Clusters[s.cluster(item)].Verified
+	verified := s.Databases[s.databaseOf(item)].Verified
 	return verified == nil || verified(epoch, asOf)
 }
 
@@ -54,15 +54,15 @@ func (e edge) answer() likes.Membership {
 }
 
 func edgeOf(r likes.Register) edge {
-	e := edge{CellValue: store.CellValue{Version: int64(r.Clock), N: number(r.Liked)}}
+	e := edge{CacheValue: store.CacheValue{Version: int64(r.Clock), N: number(r.Liked)}}
 	if r.Liked && !r.LikedAt.IsZero() {
 		e.since = r.LikedAt.UnixMicro()
 	}
 	return e
 }
 
-func valueOf(r store.CountRow) store.CellValue {
-	return store.CellValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N}
+func valueOf(r store.CountRow) store.CacheValue {
+	return store.CacheValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N}
 }
 
 func number(yes bool) int64 {
@@ -146,7 +146,7 @@ func (t token) lost(now likes.Epoch) bool { return !t.hasState && t.Epoch != 0 &
 
 // past reports whether the count v is known to include the operations of all the tokens. It compares the count's version
 // with the log offset in each token. With stripes, versions are not offsets, so any token makes the result false.
-func (s *Service) past(own []token, v store.CellValue) bool {
+func (s *Service) past(own []token, v store.CacheValue) bool {
 	for i := range own {
 		if s.Stripes > 0 || v.Version <= own[i].offset {
 			return false

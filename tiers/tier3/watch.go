@@ -9,9 +9,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// beats holds one database's latest heartbeats: one per partition, then one for
+// heartbeats holds one database's latest heartbeats: one per partition, then one for
 // changes that bypass the log.
-type beats struct {
+type heartbeats struct {
 	at     []atomic.Int64 // the time in each heartbeat, in microseconds since 1970
 	epoch  atomic.Int64   // the database's newest epoch seen in a heartbeat or a read
 	edited atomic.Int64   // the database's highest set generation; see [store.SetSource]
@@ -23,16 +23,16 @@ type beats struct {
 	// polledEdges is the same for edges, which tier 4 stores after it has counted them.
 	polledEdges []atomic.Pointer[progress]
 	stored      store.StoredOffsets // only the Service.watchLog goroutine uses it
-	runs        []runBeats          // only the Service.watch goroutine uses it
+	runs        []runHeartbeats     // only the Service.watch goroutine uses it
 }
 
-func (of *beats) init(partitions int) {
+func (of *heartbeats) init(partitions int) {
 	of.at = make([]atomic.Int64, partitions+1)
 	of.applied = make([]atomic.Pointer[progress], partitions+1)
 	of.published = make([]atomic.Pointer[progress], partitions+1)
 	of.polled = make([]atomic.Pointer[progress], partitions)
 	of.polledEdges = make([]atomic.Pointer[progress], partitions)
-	of.runs = make([]runBeats, partitions+1)
+	of.runs = make([]runHeartbeats, partitions+1)
 }
 
 // progress is the time, in Unix microseconds, up to which a partition's acknowledged records are applied. It holds
@@ -55,7 +55,7 @@ func (p progress) after(other *progress) bool {
 }
 
 // record stores a heartbeat. Only one goroutine may call it.
-func (of *beats) record(b store.Beat) {
+func (of *heartbeats) record(b store.Heartbeat) {
 	raise(&of.epoch, int64(b.Epoch))
 	advance(&of.applied[b.Partition], b)
 	of.runs[b.Partition].record(b)
@@ -66,7 +66,7 @@ func (of *beats) record(b store.Beat) {
 }
 
 // advance stores the progress in a heartbeat, unless newer progress is already known.
-func advance(known *atomic.Pointer[progress], b store.Beat) {
+func advance(known *atomic.Pointer[progress], b store.Heartbeat) {
 	if b.Applied.IsZero() {
 		return
 	}
@@ -92,18 +92,18 @@ func (s *Service) watch(ctx context.Context) {
 }
 
 func (s *Service) look(ctx context.Context) {
-	var all []store.Beat
-	err := s.CacheGuard.Do(ctx, func(ctx context.Context) (err error) {
-		all, err = s.Beats.Beats(ctx)
+	var all []store.Heartbeat
+	err := s.CacheBreaker.Do(ctx, func(ctx context.Context) (err error) {
+		all, err = s.Heartbeats.Heartbeats(ctx)
 		return err
 	})
 	s.recordCacheError(err)
 	s.followGenerations(all)
 	for _, b := range all {
-		if b.Cluster < 0 || b.Cluster >= len(s.beats) || b.Partition < 0 || b.Partition > s.parts {
+		if b.Database < 0 || b.Database >= len(s.heartbeats) || b.Partition < 0 || b.Partition > s.parts {
 			continue // the heartbeat is from an earlier configuration with more databases or partitions
 		}
-		s.beats[b.Cluster].record(b)
+		s.heartbeats[b.Database].record(b)
 	}
 	t := s.judgeTrust()
 	s.trust.Store(t)
@@ -126,10 +126,10 @@ func (s *Service) pollChanges(ctx context.Context, t *trust) {
 
 // followGenerations passes on the databases' set generations, which the sweepers' heartbeats carry. Call it before the
 // heartbeats make the cache trusted.
-func (s *Service) followGenerations(all []store.Beat) {
+func (s *Service) followGenerations(all []store.Heartbeat) {
 	for _, b := range all {
-		if b.Partition == s.parts && s.sets != nil && b.Cluster < len(s.beats) {
-			raise(&s.beats[b.Cluster].edited, b.SetRun)
+		if b.Partition == s.parts && s.sets != nil && b.Database < len(s.heartbeats) {
+			raise(&s.heartbeats[b.Database].edited, b.SetRun)
 		}
 	}
 }
@@ -137,7 +137,7 @@ func (s *Service) followGenerations(all []store.Beat) {
 // oldest returns the age of the oldest heartbeat that reads depend on.
 func (s *Service) oldest(t *trust) time.Duration {
 	first, home := s.Clock.Time(), &s.slots.Map().Home
-	for c := range s.beats {
+	for c := range s.heartbeats {
 		for g := range s.layout.Groups() {
 			if at := s.told(c, g); s.layout.Holds(home, c, g) && at.Before(first) {
 				first = at
@@ -160,8 +160,8 @@ func raise(v *atomic.Int64, to int64) {
 }
 
 // told returns the time up to which the cache has all changes of a partition group.
-func (s *Service) told(cluster, group int) time.Time {
-	of := &s.beats[cluster]
+func (s *Service) told(database, group int) time.Time {
+	of := &s.heartbeats[database]
 	at := of.at[s.parts].Load()
 	for p, step := group, s.layout.Groups(); p < s.parts; p += step {
 		at = min(at, of.at[p].Load())
@@ -170,7 +170,7 @@ func (s *Service) told(cluster, group int) time.Time {
 }
 
 // cacheTrusted reports whether a partition group's heartbeats are recent enough to trust its cache entries.
-func (s *Service) cacheTrusted(cluster, group int) bool { return s.isRecent(s.told(cluster, group)) }
+func (s *Service) cacheTrusted(database, group int) bool { return s.isRecent(s.told(database, group)) }
 
 // isRecent reports whether a heartbeat's time is recent. A time in the future does not count, because it
 // means that the reference clock was set back.
@@ -182,8 +182,8 @@ func (s *Service) isRecent(at time.Time) bool {
 
 // progressOf returns the progress of a group's slowest partition according to the heartbeats, or nil if it is unknown.
 // A group is the set of log partitions that hold the records of one item.
-func (s *Service) progressOf(cluster, group int) *progress {
-	return s.slowest(s.beats[cluster].applied, group)
+func (s *Service) progressOf(database, group int) *progress {
+	return s.slowest(s.heartbeats[database].applied, group)
 }
 
 // slowest returns the progress of a group's slowest partition. It returns nil if the epochs differ, or if any progress
@@ -205,15 +205,17 @@ func (s *Service) slowest(all []atomic.Pointer[progress], group int) (least *pro
 
 // current reports whether v belongs to its database's newest known epoch. A value from an older epoch may reflect lost
 // commits or rewound offsets.
-func (s *Service) current(cluster int, v store.CellValue) bool {
-	return int64(v.Epoch) >= s.beats[cluster].epoch.Load()
+func (s *Service) current(database int, v store.CacheValue) bool {
+	return int64(v.Epoch) >= s.heartbeats[database].epoch.Load()
 }
 
 // ofEpoch reports whether a cache entry's epoch equals the known epoch of the database. Even a higher epoch is rejected,
 // because the item may have moved to another database. This instance reads the old database until it loads the new slot
 // map, so a later read could return an older count than the entry.
-func (s *Service) ofEpoch(cluster int, v store.CellValue) bool {
-	return int64(v.Epoch) == s.beats[cluster].epoch.Load()
+func (s *Service) ofEpoch(database int, v store.CacheValue) bool {
+	return int64(v.Epoch) == s.heartbeats[database].epoch.Load()
 }
 
-func (s *Service) newEpoch(cluster int, e likes.Epoch) { raise(&s.beats[cluster].epoch, int64(e)) }
+func (s *Service) newEpoch(database int, e likes.Epoch) {
+	raise(&s.heartbeats[database].epoch, int64(e))
+}

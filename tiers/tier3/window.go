@@ -71,7 +71,7 @@ func (l *lane) window(ctx context.Context) bool {
 	killpoint.Here("after window")
 	l.publish(ctx, done)
 	l.noteInSets(ctx, w.Writes)
-	if l.backs.Stored != nil && l.cacheGuard.Up() {
+	if l.backs.Stored != nil && l.cacheBreaker.Up() {
 		l.backs.Stored(ctx, w.Writes)
 	}
 	return true
@@ -116,7 +116,7 @@ func (l *lane) resize(events int, took time.Duration) {
 func (l *lane) commit(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitTimeout)
 	defer cancel()
-	return l.guard.Do(ctx, step)
+	return l.breaker.Do(ctx, step)
 }
 
 // gather builds a window from the pending records. For fairness, it starts with a different partition each time. If a
@@ -138,7 +138,7 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 	}
 
 	// Fold the records into writes, and list the counters that they may change.
-	w = store.Window{Topic: l.topic, Life: l.cfg.Life, Writes: l.folder.Replay(l.ops), Adds: l.tally.Fold(l.adds, l.backs.Clock.Time())}
+	w = store.Window{Topic: l.topic, TTL: l.cfg.LeaseTTL, Writes: l.folder.Replay(l.ops), Adds: l.tally.Fold(l.adds, l.backs.Clock.Time())}
 	for i := range w.Writes {
 		w.Writes[i].First = !l.notFirst[w.Writes[i].Edge]
 		l.touches(store.KeyOf(w.Writes[i].Edge), l.layout.Partition(w.Writes[i].Edge))

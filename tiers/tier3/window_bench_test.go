@@ -14,8 +14,8 @@ import (
 
 // nothing takes every window at once, and every put.
 type nothing struct {
-	Database
-	store.Cells
+	Store
+	store.SharedCache
 	changed []store.Counted
 }
 
@@ -30,7 +30,8 @@ func (n *nothing) CommitWindow(_ context.Context, w store.Window) (store.Committ
 	return store.Committed{Epoch: 1, Applied: len(w.Writes), Changed: n.changed}, nil
 }
 
-func (n *nothing) Put(context.Context, store.MarkID, []store.CellKey, []store.CellValue, []error) {}
+func (n *nothing) Put(context.Context, store.LeaseID, []store.CacheKey, []store.CacheValue, []error) {
+}
 
 // oneLog has partitions and nothing in them.
 type oneLog struct{ store.Log }
@@ -47,8 +48,8 @@ func BenchmarkWindow(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			const size = 4096
 			n := &nothing{}
-			p := newApplier(0, Cluster{Database: n}, Backends{Log: oneLog{}, Cells: n, Clock: clock.New(1)}, nil,
-				AggregatorConfig{Member: "m", Life: time.Second, Lanes: 1, MaxEvents: size, Remembered: time.Hour}, AggregatorHooks{}, omit{})
+			p := newApplier(0, Database{Store: n}, Backends{Log: oneLog{}, Cache: n, Clock: clock.New(1)}, nil,
+				AggregatorConfig{Member: "m", LeaseTTL: time.Second, Lanes: 1, MaxEvents: size, Remembered: time.Hour}, AggregatorHooks{}, omit{})
 			l := p.lanes[0]
 			for i := range 64 {
 				s := &partitionState{partition: i, left: map[store.Key]bool{}, intake: newIntake(p, &p.always, i, 0, l.ready)}

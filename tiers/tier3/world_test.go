@@ -88,22 +88,22 @@ type database struct {
 
 // ledgerRow is the row of a partition.
 type ledgerRow struct {
-	store.Share
+	store.PartitionLease
 	member string
 	until  time.Time
 }
 
-func newWorld(seed uint64, f faults, broken variant, clusters int) *world {
+func newWorld(seed uint64, f faults, broken variant, databases int) *world {
 	w := &world{World: simtest.NewWorld(seed, f, together...), broken: broken}
 	w.Without.Mark = broken == blind
-	w.slots, _ = shard.Even(clusters)
-	for n := range clusters {
+	w.slots, _ = shard.Even(databases)
+	for n := range databases {
 		db := &database{
 			n: n, epoch: 1, edges: map[likes.Edge]likes.Register{}, counts: map[store.Key]int64{}, events: map[likes.EventID]bool{},
 			members: map[string]time.Time{}, blind: map[string]bool{}, truth: map[store.Key][]simtest.State{}, states: map[likes.Edge][]simtest.State{},
 		}
 		for p := range partitions + 1 {
-			db.shares = append(db.shares, ledgerRow{Share: store.Share{Partition: p}})
+			db.shares = append(db.shares, ledgerRow{PartitionLease: store.PartitionLease{Partition: p}})
 		}
 		w.dbs = append(w.dbs, db)
 	}
@@ -119,8 +119,8 @@ type node struct {
 	ofLog    breaker.Breaker
 	island   time.Time // until then every database is out of reach
 	hang     time.Time // until then reads of databases stand still, while their context lasts
-	// Until slowBeats, reads of heartbeats leave out those of the first database.
-	slowBeats time.Time
+	// Until slowHeartbeats, reads of heartbeats leave out those of the first database.
+	slowHeartbeats time.Time
 	// This is the time of its last statement for a crowd; see burst_test.go.
 	crowdReadFrom, crowdReadTo time.Time
 	feedReads                  atomic.Int64
@@ -154,7 +154,7 @@ func (k *node) step(ctx context.Context, db *database, kind string, do func() er
 	k.Mu.Lock()
 	err := ctx.Err()
 	if now := time.Now(); k.Dead.Load() || now.Before(db.away) || now.Before(k.island) {
-		err = simtest.Away("the database")
+		err = simtest.Down("the database")
 	}
 	if err == nil {
 		db.statements++
@@ -183,11 +183,11 @@ func (db *database) label(key store.Key) likes.CountVersion {
 // counted records a counter's value after a transaction.
 func (db *database) counted(key store.Key) {
 	v := db.label(key)
-	db.truth[key] = append(db.truth[key], simtest.State{At: time.Now(), CellValue: store.CellValue{Epoch: v.Epoch, Version: v.N, N: db.counts[key]}})
+	db.truth[key] = append(db.truth[key], simtest.State{At: time.Now(), CacheValue: store.CacheValue{Epoch: v.Epoch, Version: v.N, N: db.counts[key]}})
 }
 
 // written records an edge's state after a transaction.
 func (db *database) written(e likes.Edge) {
 	r := db.edges[e]
-	db.states[e] = append(db.states[e], simtest.State{At: time.Now(), CellValue: store.CellValue{Epoch: db.epoch, Version: int64(r.Clock), N: simtest.Bit(r.Liked)}})
+	db.states[e] = append(db.states[e], simtest.State{At: time.Now(), CacheValue: store.CacheValue{Epoch: db.epoch, Version: int64(r.Clock), N: simtest.Bit(r.Liked)}})
 }

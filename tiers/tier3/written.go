@@ -17,15 +17,15 @@ type written struct {
 
 var writtens = sync.Pool{New: func() any { return new(written) }}
 
-// TellWritten passes acknowledged operations, except for views and shares, to the given callback. Like package writepath,
+// PublishWritten passes acknowledged operations, except for views and shares, to the given callback. Like package writepath,
 // it groups the operations by lane and sorts them by key. A counter always uses the same lane.
-func TellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote func(lane int, writes []store.Write, done []store.Written)) {
+func PublishWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote func(lane int, writes []store.Write, done []store.Written)) {
 	w := writtens.Get().(*written) //nolint:forcetypeassert // the pool holds only this type
 	defer writtens.Put(w)
 	if len(ms) == 1 { // fast path: most calls have one operation
 		if ms[0].Op != likes.Add {
 			w.add(&ms[0], &results[0])
-			w.tell(shard.Lane(ms[0].Edge.Item, lanes), wrote)
+			w.publish(shard.Lane(ms[0].Edge.Item, lanes), wrote)
 		}
 		return
 	}
@@ -44,7 +44,7 @@ func TellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote f
 				w.add(&ms[i], &results[i])
 			}
 		}
-		w.tell(lane, wrote)
+		w.publish(lane, wrote)
 	}
 }
 
@@ -54,7 +54,7 @@ func (w *written) add(m *likes.Mutation, r *likes.Result) {
 	w.done = append(w.done, store.Written{Applied: r.Err == nil, Was: was, Clock: r.Version.Clock, Count: r.Count.N, Version: r.Count.Version})
 }
 
-func (w *written) tell(lane int, wrote func(lane int, writes []store.Write, done []store.Written)) {
+func (w *written) publish(lane int, wrote func(lane int, writes []store.Write, done []store.Written)) {
 	if len(w.writes) > 0 {
 		wrote(lane, w.writes, w.done)
 		w.writes, w.done = w.writes[:0], w.done[:0]

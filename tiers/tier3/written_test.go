@@ -33,7 +33,7 @@ func TestAnsweredOperationsAreToldLaneByLane(t *testing.T) {
 		}
 		var told []store.Write
 		laneOf := map[likes.Item]int{}
-		TellWritten(ms, results, lanes, func(lane int, writes []store.Write, done []store.Written) {
+		PublishWritten(ms, results, lanes, func(lane int, writes []store.Write, done []store.Written) {
 			require.Len(t, done, len(writes))
 			require.True(t, slices.IsSortedFunc(writes, func(a, b store.Write) int { return int(a.Edge.Item.ID - b.Edge.Item.ID) }))
 			for i, w := range writes {

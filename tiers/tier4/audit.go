@@ -20,7 +20,7 @@ func (s *Store) keysAfter(ctx context.Context, after store.Key, limit int) (keys
 				return nil, err
 			}
 			for _, from = range some {
-				if home.Cluster(from.Item) == n { // skip rows that a slot move left behind
+				if home.Database(from.Item) == n { // skip rows that a slot move left behind
 					keys = append(keys, from)
 				}
 			}

@@ -25,8 +25,8 @@ func openDatabase(t *testing.T, dsn string) *postgres.Store {
 // leasedDatabase returns two clients of a new database, and a window that stores three redo records.
 func leasedDatabase(t *testing.T) (db, other *postgres.Store, w store.CountWindow) {
 	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	db, w.Topic, w.Life = openDatabase(t, dsn), "a", time.Minute
-	shares, err := db.Lease(t.Context(), store.LeaseAsk{Topic: w.Topic, Partitions: 3, Member: "m", Life: w.Life})
+	db, w.Topic, w.TTL = openDatabase(t, dsn), "a", time.Minute
+	shares, err := db.Lease(t.Context(), store.LeaseAsk{Topic: w.Topic, Partitions: 3, Member: "m", TTL: w.TTL})
 	require.NoError(t, err)
 	for _, s := range shares {
 		w.Advances, w.Redo = append(w.Advances, store.Advance{Partition: s.Partition, Epoch: s.Epoch}), append(w.Redo, []byte{1})
@@ -59,7 +59,7 @@ func TestRedoRecordsAreClearedOnlyAtTheirPosition(t *testing.T) {
 	_, err := db.CommitCounts(t.Context(), w)
 	require.NoError(t, err)
 	epoch := w.Advances[0].Epoch
-	shares := []store.Share{{Epoch: epoch}, {Partition: 1, Epoch: epoch, Next: 1}, {Partition: 2, Epoch: epoch - 1}}
+	shares := []store.PartitionLease{{Epoch: epoch}, {Partition: 1, Epoch: epoch, Next: 1}, {Partition: 2, Epoch: epoch - 1}}
 	cleared, err := db.ClearRedos(t.Context(), w.Topic, shares)
 	require.NoError(t, err)
 	require.Equal(t, shares[:1], cleared)
@@ -81,8 +81,8 @@ func TestAFairShareOfALargeTopicIsRenewedWithoutItsLock(t *testing.T) {
 		require.NoError(t, err)
 		return tag.RowsAffected()
 	}
-	lease := func(member string, want int) []store.Share {
-		shares, err := db.Lease(ctx, store.LeaseAsk{Topic: "a", Partitions: 512, Member: member, Life: time.Minute})
+	lease := func(member string, want int) []store.PartitionLease {
+		shares, err := db.Lease(ctx, store.LeaseAsk{Topic: "a", Partitions: 512, Member: member, TTL: time.Minute})
 		require.NoError(t, err)
 		require.Len(t, shares, want)
 		return shares

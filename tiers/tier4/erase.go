@@ -39,7 +39,7 @@ type erasure struct {
 	search search
 }
 
-// StepErase implements [store.People].
+// StepErase implements [store.Users].
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -250,7 +250,7 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 	return err
 }
 
-// Remains counts the rows that name the user, in the databases and in the edge store. It implements [store.People], but
+// Remains counts the rows that name the user, in the databases and in the edge store. It implements [store.Users], but
 // does not read a single snapshot.
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
 	counters, err := s.edgeCounters(ctx)

@@ -57,7 +57,7 @@ func startFailing(t *testing.T, databases int, wrap ...func(*tiers.Stores)) *fai
 		_, err := postgres.Join(t.Context(), f.cfg.Postgres.Clusters[0].DSN.Reveal(), dsn)
 		require.NoError(t, err)
 	}
-	f.cfg.Postgres.Clusters = append(f.cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(dsn)})
+	f.cfg.Postgres.Clusters = append(f.cfg.Postgres.Clusters, config.Database{DSN: config.Secret(dsn)})
 	f.cfg.Filter.MinKeys = 100_000
 	f.cfg.Aggregate.Life = 3 * time.Second
 	wrap = append(wrap, func(s *tiers.Stores) { s.Registers = recountedRegisters{s.Registers, f} })
@@ -196,7 +196,7 @@ func TestRecoveryFromTwoFailovers(t *testing.T) {
 	})
 	var busy []int
 	for id := 1000; len(busy) < 3; id++ {
-		if f.stores.Slots.Cluster(post(id)) == last {
+		if f.stores.Slots.Database(post(id)) == last {
 			busy = append(busy, id)
 		}
 	}

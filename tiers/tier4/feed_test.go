@@ -175,7 +175,7 @@ func TestAFeedsWork(t *testing.T) {
 	t.Parallel()
 	shared := configWith(t, 5) // a keyspace is slow to make, and only tier 4 writes to it
 	all := shared.Postgres.Clusters
-	for tier, databases := range map[int][]config.Cluster{2: all[:1], 3: all[1:3], 4: all[3:]} {
+	for tier, databases := range map[int][]config.Database{2: all[:1], 3: all[1:3], 4: all[3:]} {
 		t.Run(fmt.Sprint("tier ", tier), func(t *testing.T) {
 			t.Parallel()
 			cfg := shared

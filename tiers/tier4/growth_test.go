@@ -356,9 +356,9 @@ func TestATurnFencesTheOtherTopic(t *testing.T) {
 		require.NoError(t, db.Place(ctx, store.Placement{Topic: topic, Layout: cfg.Layout()}))
 		require.Equal(t, epoch, take(topic, time.Hour, "a"))
 	}
-	shares, err := db.Lease(ctx, store.LeaseAsk{Topic: "a", Partitions: 1, Member: "m", Life: time.Minute})
+	shares, err := db.Lease(ctx, store.LeaseAsk{Topic: "a", Partitions: 1, Member: "m", TTL: time.Minute})
 	require.NoError(t, err)
-	w := store.CountWindow{Window: store.Window{Topic: "a", Life: time.Minute, Advances: []store.Advance{{Epoch: shares[0].Epoch}}}, Redo: make([][]byte, 1)}
+	w := store.CountWindow{Window: store.Window{Topic: "a", TTL: time.Minute, Advances: []store.Advance{{Epoch: shares[0].Epoch}}}, Redo: make([][]byte, 1)}
 	_, err = db.CommitCounts(ctx, w)
 	require.NoError(t, err)
 	require.Greater(t, take("b", 0, "b"), epoch)

@@ -28,19 +28,19 @@ type Edits interface {
 	outbox.Store
 	SetGeneration(ctx context.Context) (int64, error)
 	OutdateEdges(ctx context.Context) error
-	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	MarkDirty(ctx context.Context, keys []store.CacheKey) error
 }
 
 // Server is a database that several processes share, and that may restart.
 type Server interface {
 	Restarts(ctx context.Context, topic string, epoch likes.Epoch) (map[likes.Epoch]map[int]int64, error)
-	ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error)
+	ClearRedos(ctx context.Context, topic string, of []store.PartitionLease) (cleared []store.PartitionLease, err error)
 }
 
 // Observer is notified of a ledger's leases and commits.
 type Observer interface {
 	// Leased receives the partitions that this process holds.
-	Leased(shares []store.Share)
+	Leased(shares []store.PartitionLease)
 	// Committed receives the writes of a window.
 	Committed(writes []store.Write)
 }
@@ -56,8 +56,8 @@ type LedgerConfig struct {
 	Server   Server
 	Turns    store.TopicTurns
 	Recounts store.Recounts
-	// Guard is the circuit breaker of the edge store, Registers.
-	Guard    breaker.Breaker
+	// Breaker is the circuit breaker of the edge store, Registers.
+	Breaker  breaker.Breaker
 	Filter   *edgefilter.Filter
 	Observer Observer
 	// Alone reports whether this tier is the only one that accepts writes. During a migration, another tier may accept them too.
@@ -99,7 +99,7 @@ type Ledger struct {
 
 // NewLedger returns a Ledger. Close the Ledger only after closing the aggregator that uses it.
 func NewLedger(db Database, cfg LedgerConfig) *Ledger {
-	cfg.Guard = breaker.OrTrusted(cfg.Guard)
+	cfg.Breaker = breaker.OrTrusted(cfg.Breaker)
 	if cfg.Looked == nil {
 		cfg.Looked = func(string, int, int) {}
 	}
@@ -123,12 +123,12 @@ func (e registersError) Unwrap() error { return e.error }
 // OfRegisters reports whether an error came from the edge store instead of the database.
 func OfRegisters(err error) bool { return errors.As(err, new(registersError)) }
 
-// DatabaseGuard wraps the circuit breaker of a ledger's database, and hides failures of the edge store from it. Counts
+// DatabaseBreaker wraps the circuit breaker of a ledger's database, and hides failures of the edge store from it. Counts
 // therefore stay readable while only the edge store is down.
-type DatabaseGuard struct{ breaker.Breaker }
+type DatabaseBreaker struct{ breaker.Breaker }
 
 // Do implements [breaker.Breaker].
-func (g DatabaseGuard) Do(ctx context.Context, step func(context.Context) error) error {
+func (g DatabaseBreaker) Do(ctx context.Context, step func(context.Context) error) error {
 	var other error
 	err := g.Breaker.Do(ctx, func(ctx context.Context) error {
 		err := step(ctx)
@@ -142,7 +142,7 @@ func (g DatabaseGuard) Do(ctx context.Context, step func(context.Context) error)
 
 // ask runs step against the edge store, through that store's circuit breaker.
 func (l *Ledger) ask(ctx context.Context, step func(context.Context, store.Registers) error) error {
-	if err := l.cfg.Guard.Do(ctx, func(ctx context.Context) error { return step(ctx, l.cfg.Registers) }); err != nil {
+	if err := l.cfg.Breaker.Do(ctx, func(ctx context.Context) error { return step(ctx, l.cfg.Registers) }); err != nil {
 		return registersError{err}
 	}
 	return nil

@@ -43,7 +43,7 @@ func (s *Store) leftoversIn(ctx context.Context, l *Ledger, writes []store.Write
 		return nil, err
 	}
 
-	erased, err := s.finishedErasures(ctx, q.Users, snap.Floors)
+	erased, err := s.finishedErasures(ctx, q.Users, snap.ErasureStates)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func (s *Store) leftoversIn(ctx context.Context, l *Ledger, writes []store.Write
 		switch gone := erased[w.Edge.User]; {
 		case gone && byUser[i].Clock == 0:
 			ofErased = append(ofErased, w.Edge)
-		case gone, outdated && snap.Floors[i] != store.Erased:
+		case gone, outdated && snap.ErasureStates[i] != store.Erased:
 			found = append(found, store.SlotEdge{Edge: w.Edge, Register: byUser[i]})
 		}
 	}
@@ -77,7 +77,7 @@ func (s *Store) leftoversIn(ctx context.Context, l *Ledger, writes []store.Write
 	return found, nil
 }
 
-func (s *Store) finishedErasures(ctx context.Context, users []likes.UserID, floors []store.Floor) (map[likes.UserID]bool, error) {
+func (s *Store) finishedErasures(ctx context.Context, users []likes.UserID, floors []store.ErasureState) (map[likes.UserID]bool, error) {
 	finished := map[likes.UserID]bool{}
 	for i, user := range users {
 		if _, known := finished[user]; known || floors[i] != store.Erased {
@@ -177,7 +177,7 @@ func (s *Store) dropErased(ctx context.Context, lists []likes.Edge) error {
 	return nil
 }
 
-// BeginErase implements [store.People]. If a user's erasure has finished before, it deletes the rows that have come back since.
+// BeginErase implements [store.Users]. If a user's erasure has finished before, it deletes the rows that have come back since.
 func (s *Store) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if err := s.DB.BeginErase(ctx, users, into); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 // prepare does the reads that window w needs. First it copies the stored redo records to the edge store, because w will
 // replace those records. Then, for each write, it reads the user's erasure state and the edge's current register. The
 // caller must call the returned function after the commit succeeds.
-func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Floor, old []likes.Register, committed func(), err error) {
+func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.ErasureState, old []likes.Register, committed func(), err error) {
 	q := store.CountQuery{Topic: w.Topic, Redo: !l.allWritten(w.Advances)}
 	for _, a := range w.Advances {
 		q.Partitions = append(q.Partitions, a.Partition)
@@ -44,7 +44,7 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 		return nil, nil, nil, err
 	}
 
-	if !l.cfg.Guard.Up() && len(edges) > 0 { // the edge store is down: force a read that fails, so that nothing is counted
+	if !l.cfg.Breaker.Up() && len(edges) > 0 { // the edge store is down: force a read that fails, so that nothing is counted
 		epoch = 0
 	}
 	absent, committed := l.cfg.Filter.Add(ctx, epoch, w.Advances, edges)
@@ -66,5 +66,5 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 	for n, i := range unknown {
 		old[i] = found[n]
 	}
-	return snap.Floors, old, committed, nil
+	return snap.ErasureStates, old, committed, nil
 }

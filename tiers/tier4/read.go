@@ -149,7 +149,7 @@ func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup, awa
 	l.consult(ctx, todo, func(e *lookup) bool { return !e.read && e.filter.Lacks() && !absent(e) })
 	for i, e := range todo {
 		p := parts.at[e.partition]
-		*e.out = store.EdgeAt{Count: rowOf(&snap, keys.at[store.KeyOf(e.Edge)], p), Erased: snap.Floors[i] != store.NotErased}
+		*e.out = store.EdgeAt{Count: rowOf(&snap, keys.at[store.KeyOf(e.Edge)], p), Erased: snap.ErasureStates[i] != store.NotErased}
 		if e.User == 0 || e.out.Erased || !e.read && absent(e) {
 			continue
 		}
@@ -182,7 +182,7 @@ func (l *Ledger) Registers(ctx context.Context, c likes.Counter, user likes.User
 }
 
 // EdgeStoreUp reports whether the edge store's circuit breaker lets calls through.
-func (l *Ledger) EdgeStoreUp() bool { return l.cfg.Guard.Up() }
+func (l *Ledger) EdgeStoreUp() bool { return l.cfg.Breaker.Up() }
 
 // ReadByUser is like Registers for any edges. It makes a query for each user and counter.
 func (l *Ledger) ReadByUser(ctx context.Context, edges []likes.Edge, out []likes.Register) error {

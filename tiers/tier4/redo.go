@@ -144,7 +144,7 @@ const tidyTimeout = 10 * time.Second
 // Lease implements [store.Ledger]. For newly leased and idle partitions, it also copies the redo records to the edge
 // store and then deletes them. Normally the next window replaces a redo record, but these partitions may not get another
 // window. The work runs in the background, so that an outage of the edge store cannot delay lease renewals.
-func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
+func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.PartitionLease, error) {
 	leases, err := l.Database.Lease(ctx, ask)
 
 	l.mu.Lock()
@@ -153,7 +153,7 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 		l.mu.Unlock()
 		return nil, err
 	}
-	var held, idle []store.Share
+	var held, idle []store.PartitionLease
 	for _, s := range leases {
 		if s.Partition >= len(l.held) {
 			continue // this extra lease is for scanning dirty rows, not for a log partition
@@ -171,7 +171,7 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 	l.mu.Unlock()
 
 	l.leads.Store(len(held) < len(leases))
-	if len(idle) > 0 && l.cfg.Guard.Up() {
+	if len(idle) > 0 && l.cfg.Breaker.Up() {
 		l.startTidying(ctx, idle)
 	}
 	if l.cfg.Observer != nil {
@@ -181,7 +181,7 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 }
 
 // startTidying runs [Ledger.tidy] in the background, unless it is already running.
-func (l *Ledger) startTidying(ctx context.Context, idle []store.Share) {
+func (l *Ledger) startTidying(ctx context.Context, idle []store.PartitionLease) {
 	if !l.tidying.CompareAndSwap(false, true) {
 		return
 	}
@@ -206,8 +206,8 @@ func (l *Ledger) Held() []int {
 
 // tidy copies the partitions' redo records to the edge store. It then deletes the records, which would otherwise retain
 // user ids forever.
-func (l *Ledger) tidy(ctx context.Context, leases []store.Share) error {
-	var written, unwritten []store.Share
+func (l *Ledger) tidy(ctx context.Context, leases []store.PartitionLease) error {
+	var written, unwritten []store.PartitionLease
 	for _, s := range leases {
 		if l.written(s.Partition, position{s.Epoch, s.Next}) {
 			written = append(written, s)
@@ -229,7 +229,7 @@ func (l *Ledger) tidy(ctx context.Context, leases []store.Share) error {
 }
 
 // copyRedos copies the partitions' redo records to the edge store. It returns the partitions that had one, and those that had none.
-func (l *Ledger) copyRedos(ctx context.Context, leases []store.Share) (copied, empty []store.Share, err error) {
+func (l *Ledger) copyRedos(ctx context.Context, leases []store.PartitionLease) (copied, empty []store.PartitionLease, err error) {
 	if len(leases) == 0 {
 		return nil, nil, nil
 	}
@@ -256,7 +256,7 @@ func (l *Ledger) copyRedos(ctx context.Context, leases []store.Share) (copied, e
 }
 
 // clear deletes the redo records of the given leased partitions, and returns the partitions for which it succeeded.
-func (l *Ledger) clear(ctx context.Context, leases []store.Share) ([]store.Share, error) {
+func (l *Ledger) clear(ctx context.Context, leases []store.PartitionLease) ([]store.PartitionLease, error) {
 	// One transaction matters under light load, when a partition becomes idle and needs clearing after nearly every like.
 	if db := l.cfg.Server; db != nil && len(leases) > 1 {
 		return db.ClearRedos(ctx, l.cfg.Topic, leases)

@@ -28,8 +28,8 @@ type leasedPartition struct {
 	edges      []store.SlotEdge
 }
 
-func (p *leasedPartition) Lease(context.Context, store.LeaseAsk) ([]store.Share, error) {
-	return []store.Share{{Epoch: 1, Next: p.next}}, nil
+func (p *leasedPartition) Lease(context.Context, store.LeaseAsk) ([]store.PartitionLease, error) {
+	return []store.PartitionLease{{Epoch: 1, Next: p.next}}, nil
 }
 
 func (p *leasedPartition) ReadCounts(_ context.Context, q store.CountQuery) (store.CountSnapshot, error) {
@@ -47,7 +47,7 @@ func (p *leasedPartition) CommitCounts(_ context.Context, w store.CountWindow) (
 	return store.Committed{Epoch: 1}, nil
 }
 
-func (p *leasedPartition) ClearRedo(context.Context, string, store.Share) error {
+func (p *leasedPartition) ClearRedo(context.Context, string, store.PartitionLease) error {
 	p.statements++
 	p.redo = nil
 	return nil
@@ -67,7 +67,7 @@ func (p *leasedPartition) Put(_ context.Context, edges []store.SlotEdge) error {
 func (p *leasedPartition) commit(t *testing.T, l *Ledger, writes ...store.Write) {
 	t.Helper()
 	advance := store.Advance{Epoch: 1, From: p.next, To: p.next + 1}
-	_, err := l.CommitWindow(t.Context(), store.Window{Topic: "likes", Life: time.Second, Writes: writes, Advances: []store.Advance{advance}})
+	_, err := l.CommitWindow(t.Context(), store.Window{Topic: "likes", TTL: time.Second, Writes: writes, Advances: []store.Advance{advance}})
 	require.NoError(t, err)
 }
 

@@ -53,7 +53,7 @@ func TestARestartOfPostgresScansNoEdges(t *testing.T) {
 	server := containers.StartPostgres(t)
 	dsn := server.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
 	cfg := configWith(t, 0)
-	cfg.Postgres.Clusters = []config.Cluster{{DSN: config.Secret(dsn)}}
+	cfg.Postgres.Clusters = []config.Database{{DSN: config.Secret(dsn)}}
 	cfg.Filter.MinKeys = 100_000
 	fillByUser(t, cfg, stored)
 	var scanned atomic.Int64

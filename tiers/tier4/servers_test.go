@@ -49,7 +49,7 @@ func configWith(tb testing.TB, databases int) config.Config {
 	cfg.Tier, cfg.Data = 4, tb.TempDir()
 	for range databases {
 		dsn := containers.SharedPostgres(tb).MigratedDatabase(tb, "likectl_schema", postgres.SchemaUp)
-		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(dsn)})
+		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Database{DSN: config.Secret(dsn)})
 	}
 	k := &cfg.Kafka
 	k.Addrs, k.Topic, k.DeadLetterTopic = []string{containers.SharedKafka(tb).Addr()}, "likes-"+name, "dead-"+name
@@ -69,9 +69,9 @@ func configWith(tb testing.TB, databases int) config.Config {
 // process is an instance with all roles, and what it has opened.
 type process struct {
 	*tiers.Tier
-	stores tiers.Stores
-	opened lifecycle.Stack
-	beats  tiertest.Heartbeats
+	stores     tiers.Stores
+	opened     lifecycle.Stack
+	heartbeats tiertest.Heartbeats
 }
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -125,7 +125,7 @@ func start(tb testing.TB, cfg config.Config, o tiers.Options, wrap ...func(*tier
 	}
 	var err error
 	o.Log = quiet
-	o.Hooks.Instance.Watched = p.beats.Watched
+	o.Hooks.Instance.Watched = p.heartbeats.Watched
 	p.Tier, err = tiers.Open(ctx, cfg, p.stores, o)
 	require.NoError(tb, err)
 	p.opened.Push("tier", p.Close)
@@ -164,7 +164,7 @@ func settled(ctx context.Context, all ...*process) error {
 	applied := time.Now()
 	for _, p := range all {
 		if err == nil {
-			err = until(ctx, func() error { return p.beats.Cover(applied) })
+			err = until(ctx, func() error { return p.heartbeats.Cover(applied) })
 		}
 	}
 	if err == nil {
@@ -175,7 +175,7 @@ func settled(ctx context.Context, all ...*process) error {
 
 func dsnOf(cfg config.Config, item likes.Item) string {
 	slots, _ := cfg.Postgres.Slots() // they are even
-	return cfg.Postgres.DSNs()[slots.Cluster(item)].Reveal()
+	return cfg.Postgres.DSNs()[slots.Database(item)].Reveal()
 }
 
 // execute runs a statement on the database of an item, as an operator would by hand.

@@ -41,13 +41,13 @@ func (s *Store) Follow(f *slots.Follower) { s.slots = f }
 func (s *Store) Slots() *shard.Map { return &s.slots.Map().Home }
 
 // Of returns the ledger of the database that holds the item's counts.
-func (s *Store) Of(item likes.Item) *Ledger { return s.ledgers[s.Slots().Cluster(item)] }
+func (s *Store) Of(item likes.Item) *Ledger { return s.ledgers[s.Slots().Database(item)] }
 
 // each groups n items by ledger. It calls f once per group, with the indexes of the group's items.
 func (s *Store) each(n int, item func(int) likes.Item, f func(l *Ledger, at []int) error) error {
 	by := make([][]int, len(s.ledgers))
 	for i := range n {
-		c := s.Slots().Cluster(item(i))
+		c := s.Slots().Database(item(i))
 		by[c] = append(by[c], i)
 	}
 	for c, at := range by {
@@ -179,7 +179,7 @@ func (s *Store) applyThroughLog(ctx context.Context, ms []likes.Mutation) error 
 
 // committed returns, for each write, the user's erasure state and the edge's current register. The registers include
 // committed changes that have not reached the edge store yet.
-func (l *Ledger) committed(ctx context.Context, ws []store.Write) ([]store.Floor, []likes.Register, error) {
+func (l *Ledger) committed(ctx context.Context, ws []store.Write) ([]store.ErasureState, []likes.Register, error) {
 	q := store.CountQuery{Topic: l.cfg.Topic, Partitions: l.partitions(), Redo: true}
 	edges := make([]likes.Edge, len(ws))
 	for i := range ws {
@@ -193,7 +193,7 @@ func (l *Ledger) committed(ctx context.Context, ws []store.Write) ([]store.Floor
 	for i := range old {
 		old[i] = redo(snap.Redo[l.cfg.Layout.Partition(edges[i])]).over(edges[i], old[i])
 	}
-	return snap.Floors, old, err
+	return snap.ErasureStates, old, err
 }
 
 func replayOf(e likes.Edge, r likes.Register) likes.Mutation {

@@ -161,13 +161,13 @@ func TestShardsAreSpreadOverTheMasters(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, cache.Close()) }()
 	for id := range likes.ItemID(20) {
-		keys := make([]store.CellKey, 16)
+		keys := make([]store.CacheKey, 16)
 		for stripe := range keys {
 			k := store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: id + 1}}.Shard(stripe)
-			keys[stripe] = store.CellKey{Counter: k.Counter, Item: k.Item}
+			keys[stripe] = store.CacheKey{Counter: k.Counter, Item: k.Item}
 		}
 		errs := make([]error, len(keys))
-		cache.Mark(t.Context(), store.MarkID{1}, keys, errs)
+		cache.TakeLeases(t.Context(), store.LeaseID{1}, keys, errs)
 		require.NoError(t, errors.Join(errs...))
 		cluster, ok := cache.Client().(*driver.ClusterClient)
 		require.True(t, ok)

@@ -28,7 +28,7 @@ type twoTopics struct {
 	turn          string
 	since         time.Time
 	epoch         likes.Epoch
-	shares        map[string]*store.Share
+	shares        map[string]*store.PartitionLease
 	redo          map[string][]byte
 	count         int64
 	stored, truth map[likes.Edge]likes.Register
@@ -137,7 +137,7 @@ func (w *twoTopics) run(ctx context.Context) bool {
 					return
 				}
 				_, _ = l.CommitWindow(ctx, store.Window{
-					Topic: topic, Life: time.Second, Writes: log[s.Next:], Advances: []store.Advance{{Epoch: s.Epoch, From: s.Next, To: s.Next + 1}},
+					Topic: topic, TTL: time.Second, Writes: log[s.Next:], Advances: []store.Advance{{Epoch: s.Epoch, From: s.Next, To: s.Next + 1}},
 				})
 				var at [1]store.EdgeAt
 				switch w.draw(8) {
@@ -163,7 +163,7 @@ func TestTwoTopicsTakeTurns(t *testing.T) {
 			for seed := uint64(0); seed < runs && wrong == 0; seed++ {
 				w := &twoTopics{
 					without: without, rng: rand.New(rand.NewPCG(longtest.Seed(), seed)), turn: "a", epoch: 1, redo: map[string][]byte{},
-					shares: map[string]*store.Share{"a": {Epoch: 1}, "b": {Epoch: 1}}, stored: map[likes.Edge]likes.Register{}, truth: map[likes.Edge]likes.Register{},
+					shares: map[string]*store.PartitionLease{"a": {Epoch: 1}, "b": {Epoch: 1}}, stored: map[likes.Edge]likes.Register{}, truth: map[likes.Edge]likes.Register{},
 				}
 				wrong += int(one(!w.run(t.Context())))
 			}

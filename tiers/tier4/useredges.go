@@ -22,7 +22,7 @@ func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (a
 	if err != nil {
 		return nil, err
 	}
-	if snap.Floors[0] != store.NotErased {
+	if snap.ErasureStates[0] != store.NotErased {
 		return nil, likes.ErasedError(user)
 	}
 	err = l.ask(ctx, func(ctx context.Context, _ store.Registers) (err error) {
@@ -49,6 +49,6 @@ func (l *Ledger) SetGeneration(ctx context.Context) (int64, error) {
 }
 
 // Written reports whether the edge store is known to hold all committed edges of a leased partition.
-func (l *Ledger) Written(s store.Share) bool {
+func (l *Ledger) Written(s store.PartitionLease) bool {
 	return l.written(s.Partition, position{s.Epoch, s.Next})
 }

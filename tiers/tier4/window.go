@@ -68,8 +68,8 @@ func (l *Ledger) commitWithoutEdges(ctx context.Context, w store.Window) (store.
 
 // markSkipped inserts a dirty row for the first writes to edges of erased users. They are in the cache, and the erasure
 // finds no edges for them.
-func (l *Ledger) markSkipped(ctx context.Context, w store.Window, floors []store.Floor, old []likes.Register) error {
-	var skipped []store.CellKey
+func (l *Ledger) markSkipped(ctx context.Context, w store.Window, floors []store.ErasureState, old []likes.Register) error {
+	var skipped []store.CacheKey
 	for i := range w.Writes {
 		if floors[i] == store.Erased && old[i].Clock == 0 && w.Writes[i].Clock != likes.MaxClock { // that clock is the erasure's own
 			skipped = append(skipped, w.Writes[i].Edge)
@@ -86,7 +86,7 @@ func (l *Ledger) markSkipped(ctx context.Context, w store.Window, floors []store
 
 // decide computes a window's effects without storing them. It returns the changes for the database, and the changed
 // registers for the edge store. If a user is erased, any write by that user deletes the edge.
-func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Register) (c store.CountWindow, changed []store.SlotEdge) {
+func (l *Ledger) decide(w store.Window, floors []store.ErasureState, old []likes.Register) (c store.CountWindow, changed []store.SlotEdge) {
 	c = store.CountWindow{Window: w, Redo: make([][]byte, len(w.Advances))}
 	c.Writes = nil
 	changed = make([]store.SlotEdge, 0, len(w.Writes))

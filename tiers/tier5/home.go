@@ -34,7 +34,7 @@ func (r *Regions) Databases() *HomeStore {
 	}}
 }
 
-// StepErase implements [store.People]. While other regions have not finished, the result's Waits field is the number of
+// StepErase implements [store.Users]. While other regions have not finished, the result's Waits field is the number of
 // those regions.
 func (h *HomeStore) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	at, _, err := h.Erasure(ctx, user)

@@ -39,9 +39,9 @@ var (
 // instance is a tier that runs in the test's own process.
 type instance struct {
 	*tiers.Tier
-	stores tiers.Stores
-	opened lifecycle.Stack
-	beats  tiertest.Heartbeats
+	stores     tiers.Stores
+	opened     lifecycle.Stack
+	heartbeats tiertest.Heartbeats
 }
 
 func newInstance(tb testing.TB) *instance {
@@ -63,7 +63,7 @@ func (n *instance) serve(tb testing.TB, cfg config.Config) {
 	ctx := context.WithoutCancel(tb.Context())
 	var err error
 	o := tiers.Options{Serve: true, Log: quiet}
-	o.Hooks.Instance.Watched = n.beats.Watched
+	o.Hooks.Instance.Watched = n.heartbeats.Watched
 	n.Tier, err = tiers.Open(ctx, cfg, n.stores, o)
 	require.NoError(tb, err)
 	n.opened.Push("tier", n.Close)
@@ -82,7 +82,7 @@ func settle(ctx context.Context, all ...*instance) error {
 		return err
 	}
 	applied := time.Now()
-	if err := wait(func(n *instance) error { return n.beats.Cover(applied) }); err != nil {
+	if err := wait(func(n *instance) error { return n.heartbeats.Cover(applied) }); err != nil {
 		return err
 	}
 	for _, n := range all {

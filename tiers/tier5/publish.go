@@ -82,7 +82,7 @@ func (p *Publisher) hot(ctx context.Context) (all []store.Shape, err error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, slices.DeleteFunc(some, func(s store.Shape) bool { return p.Own.owners().Cluster(s.Item) != n })...)
+		all = append(all, slices.DeleteFunc(some, func(s store.Shape) bool { return p.Own.owners().Database(s.Item) != n })...)
 	}
 	return all, nil
 }

@@ -56,7 +56,7 @@ func (s *Stores) Counts(ctx context.Context, keys []store.Key) ([]store.Counted,
 	for c, db := range s.Databases {
 		q, at := store.CountQuery{Topic: s.Topic}, []int(nil)
 		for i, k := range keys {
-			if owners.Cluster(k.Item) == c {
+			if owners.Database(k.Item) == c {
 				q.Keys, at = append(q.Keys, k), append(at, i)
 			}
 		}

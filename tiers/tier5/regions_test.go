@@ -151,7 +151,7 @@ func story(t *testing.T, f *federation) {
 		counts(t, 3, likes.Likes, erasedItem, f.regions...)
 		f.expect(t, 0, other, "erase", "--user", fmt.Sprint(erasedLater), "--admin", other.server.AdminURL)
 		for _, n := range instances { // at once: the receipt says so
-			e, _, err := n.People.Erasure(t.Context(), erasedLater)
+			e, _, err := n.Users.Erasure(t.Context(), erasedLater)
 			require.NoError(t, err)
 			require.False(t, e.Finished.IsZero())
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// NewManCmd returns the command. It is hidden: users have --help.
-func NewManCmd() *cobra.Command {
+// newManCmd returns the command. It is hidden: users have --help.
+func newManCmd() *cobra.Command {
 	var docDir string
 	man := &cobra.Command{
 		Use:     "man DIR",

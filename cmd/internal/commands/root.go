@@ -58,7 +58,7 @@ These commands need no setup:
 	group("From tier 4 (Cassandra)", operate.NewHotCmd())
 	group("Tier 5 (regions)", operate.NewRegionsCmd(), operate.NewAuditCmd())
 	cmd.AddCommand(
-		NewManCmd(),
+		newManCmd(),
 		exitCodes(),
 		&cobra.Command{
 			Use: "version", Short: "Print the version", Args: cobra.NoArgs,

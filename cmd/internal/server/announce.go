@@ -15,7 +15,7 @@ import (
 func (s *Server) announceToCommands(ctx context.Context) {
 	const tryEvery = 100 * time.Millisecond
 	own := datadir.Server{
-		API: s.Addr(), Admin: s.AdminAddr(), Issuer: s.cfg.Auth.Issuer, Audience: s.cfg.Auth.Audience, Region: s.tier().Config.Region,
+		API: s.Addr(), Admin: s.AdminAddr(), Issuer: s.cfg.Auth.Issuer, Audience: s.cfg.Auth.Audience, Region: s.assembly().Config.Region,
 	}
 	file, err := datadir.Announce(ctx, s.cfg.Data, own)
 	s.opened.Go(ctx, "addresses in the data folder", func(ctx context.Context) {

@@ -25,15 +25,15 @@ const bannerTTL = time.Hour
 // On a terminal the example includes a token. Other output may end up in a log, so there the example shows the
 // command that creates a token.
 func (s *Server) Banner(w io.Writer, terminal bool, notes ...string) error {
-	c := s.tier().Service.Contract()
+	c := s.assembly().Service.Contract()
 	token, err := s.exampleToken(terminal)
 	if err != nil {
 		return err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "likectl tier %d: %s\n", c.Tier, s.tier().Architecture())
-	fmt.Fprintf(&b, "  data      %s\n", s.tier().Backend)
-	fmt.Fprintf(&b, "  promise   %s\n", describeContract(c, len(s.tier().Config.Kafka.Addrs) > 0))
+	fmt.Fprintf(&b, "likectl tier %d: %s\n", c.Tier, s.assembly().Architecture())
+	fmt.Fprintf(&b, "  data      %s\n", s.assembly().Backend)
+	fmt.Fprintf(&b, "  promise   %s\n", describeContract(c, len(s.assembly().Config.Kafka.Addrs) > 0))
 	signing := cli.CommandLine("token --user ID --data", []string{cli.Word(s.cfg.Data)})
 	fmt.Fprintf(&b, "  secret    %s signs the tokens: %s\n", datadir.SecretSource(s.cfg.Data), signing)
 	fmt.Fprintf(&b, "  API       http://%s\n", s.Addr())
@@ -47,7 +47,7 @@ func (s *Server) Banner(w io.Writer, terminal bool, notes ...string) error {
 	if s.cfg.Demo {
 		fmt.Fprintf(&b, "  or open http://%s/demo in two windows\n\n", s.Addr())
 	}
-	if s.tier().EmbeddedRegions() != nil {
+	if s.assembly().EmbeddedRegions() != nil {
 		s.listRegions(&b)
 	}
 	_, err = io.WriteString(w, b.String())
@@ -57,8 +57,8 @@ func (s *Server) Banner(w io.Writer, terminal bool, notes ...string) error {
 func (s *Server) listRegions(b *strings.Builder) {
 	b.WriteString("  then read the count in another region; all accept the same tokens:\n\n")
 	for _, r := range s.regions() {
-		fmt.Fprintf(b, "  %-9s http://%s, admin http://%s", r.tier().Config.Region, r.Addr(), r.AdminAddr())
-		if r.tier().Stores.Regions.IsHome() {
+		fmt.Fprintf(b, "  %-9s http://%s, admin http://%s", r.assembly().Config.Region, r.Addr(), r.AdminAddr())
+		if r.assembly().Stores.Regions.IsHome() {
 			b.WriteString(" (home)")
 		}
 		b.WriteString("\n")
@@ -85,7 +85,7 @@ func (s *Server) exampleToken(terminal bool) (string, error) {
 // Announce logs the addresses, tier, roles and backend of the server and of each embedded region.
 func (s *Server) Announce() {
 	for _, r := range s.regions() {
-		r.log.Info("listening", "api", r.Addr(), "admin", r.AdminAddr(), "tier", r.tier().Service.Contract().Tier, "roles", r.cfg.Roles, "backend", r.tier().Backend)
+		r.log.Info("listening", "api", r.Addr(), "admin", r.AdminAddr(), "tier", r.assembly().Service.Contract().Tier, "roles", r.cfg.Roles, "backend", r.assembly().Backend)
 	}
 }
 

@@ -24,9 +24,9 @@ func TestCollectKeepsEveryIDThatIsInUse(t *testing.T) {
 		var cfg config.Config
 		t.Run("fill tier "+setup, func(t *testing.T) {
 			s := serveText(t, setup, settings)[0]
-			ctx, ann, db := t.Context(), caller{t, s, "ann"}, s.tier().Tables()[0]
+			ctx, ann, db := t.Context(), caller{t, s, "ann"}, s.assembly().Tables()[0]
 			old := func(name string, counter likes.Counter, n int64) { // its event ids have expired
-				id, err := service.Key[likes.ItemID](ctx, s.tier().Codec, ids.Items, ids.Create, name)
+				id, err := service.Key[likes.ItemID](ctx, s.assembly().Codec, ids.Items, ids.Create, name)
 				require.NoError(t, err)
 				row := tables.CountRow(store.Counted{Key: store.Key{Counter: counter, Item: likes.Item{Type: 1, ID: id}}, N: n})
 				require.NoError(t, db.Write(ctx, tables.Batch{Table: tables.Counters, Put: []tables.Row{row}}))

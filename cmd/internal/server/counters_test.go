@@ -22,15 +22,15 @@ func TestCountersBelongToAService(t *testing.T) {
 	for _, s := range []*Server{serve("1", 20, 21), serve("4", 22, 20), serve("1", 23, 22)} {
 		ann := caller{t, s, "ann"}
 		ann.write("POST", "/v1/like", post("a", `"counter":"up"`))
-		require.NoError(t, service.Target{Config: s.cfg, Admin: "http://" + s.AdminAddr()}.With(ctx, service.Options{}, func(in *service.Installation) error {
-			from, _ := in.Item(ctx, ids.Create, "post:a")
-			into, _ := in.Item(ctx, ids.Create, "post:b")
-			moved, err := in.MergeItems(ctx, itemmerge.Request{From: from, Into: into})
+		require.NoError(t, service.Target{Config: s.cfg, Admin: "http://" + s.AdminAddr()}.With(ctx, service.Options{}, func(svc *service.Service) error {
+			from, _ := svc.Item(ctx, ids.Create, "post:a")
+			into, _ := svc.Item(ctx, ids.Create, "post:b")
+			moved, err := svc.MergeItems(ctx, itemmerge.Request{From: from, Into: into})
 			require.NoError(t, err)
 			require.Contains(t, moved, itemmerge.Moved{Counter: "up", Added: 1})
 
 			var file bytes.Buffer
-			work, err := export.New(in.Walker, &file, export.Config{Format: export.CSV, Types: in.Types, IDs: s.tier().Codec})
+			work, err := export.New(svc.Walker, &file, export.Config{Format: export.CSV, Types: svc.Types, IDs: s.assembly().Codec})
 			require.NoError(t, err)
 			_, err = work.Run(ctx)
 			require.Regexp(t, `\n"ann",post,"b",.*,up\n$`, file.String())

@@ -20,10 +20,10 @@ func (s *Server) startDashboard(ctx context.Context) *dashboard.Dashboard {
 	version := telemetry.ReadBuild().Version
 	d := dashboard.New(s.metrics.Gatherer(), func() dashboard.Instance {
 		serving := s.host.Serving()
-		cfg := serving.Tier.Config
+		cfg := serving.Assembly.Config
 		in := dashboard.Instance{
-			Host: host, Version: version, Architecture: serving.Tier.Architecture(), Tier: cfg.Tier, Roles: s.cfg.Roles,
-			Region: cfg.Region, Regions: serving.Tier.RegionNames(), Migration: s.migration(context.WithoutCancel(ctx)), Status: serving.Ladder.Status(),
+			Host: host, Version: version, Architecture: serving.Assembly.Architecture(), Tier: cfg.Tier, Roles: s.cfg.Roles,
+			Region: cfg.Region, Regions: serving.Assembly.RegionNames(), Migration: s.migration(context.WithoutCancel(ctx)), Status: serving.Monitor.Status(),
 			Admin: "http://" + s.cfg.AdminListen, Data: shellPath(s.cfg.Data), Changes: service.RecordsChanges(s.cfg),
 		}
 		in.Substitutes = service.Substitutes(cfg)

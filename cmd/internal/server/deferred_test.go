@@ -34,7 +34,7 @@ func TestLikesWaitForTheDictionary(t *testing.T) {
 			c, ann := caller{t, s, "backend"}, caller{t, s, "ann"}
 			elsewhere := s.cfg // so that the server has not cached the user
 			elsewhere.Postgres.DSN = config.Secret(dsn)
-			command, err := service.OpenTier(t.Context(), elsewhere, service.Options{})
+			command, err := service.Assemble(t.Context(), elsewhere, service.Options{})
 			require.NoError(t, err)
 			defer func() { require.NoError(t, command.Close(t.Context())) }()
 			require.Eventually(t, s.host.Serving().Visibility.Unrestricted, time.Minute, 20*time.Millisecond)
@@ -59,7 +59,7 @@ func TestLikesWaitForTheDictionary(t *testing.T) {
 			eraseUser(t, command.Erasures, user)
 			proxy.Up(t)
 
-			require.NoError(t, s.tier().Barrier(t.Context()))
+			require.NoError(t, s.assembly().Barrier(t.Context()))
 			shares, err := command.Region().Counts(t.Context(), []store.Key{{Counter: likes.Shares, Item: likes.Item{Type: 1, ID: old}}})
 			require.NoError(t, err)
 			require.EqualValues(t, 1, shares[0].N, "only the share of the user who is not erased counts")

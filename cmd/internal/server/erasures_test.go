@@ -19,25 +19,25 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	cfg := config.Default()
 	cfg.Data, cfg.Listen, cfg.AdminListen = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
 	const user, rows = likes.UserID(7_431_765_002), 300
-	withTier := func(do func(*service.Tier)) {
-		tier, err := service.OpenTier(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
+	withTier := func(do func(*service.Assembly)) {
+		assembly, err := service.Assemble(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
 		require.NoError(t, err)
-		do(tier)
-		require.NoError(t, tier.Close(t.Context()))
+		do(assembly)
+		require.NoError(t, assembly.Close(t.Context()))
 	}
 	var hash string
-	withTier(func(tier *service.Tier) {
+	withTier(func(assembly *service.Assembly) {
 		ms := make([]likes.Mutation, rows)
 		for i := range ms {
 			ms[i] = likes.Mutation{Op: likes.Set, Edge: likes.Edge{
 				Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(i + 1)}, User: user,
 			}}
 		}
-		for _, r := range tier.Service.Apply(t.Context(), ms) {
+		for _, r := range assembly.Service.Apply(t.Context(), ms) {
 			require.NoError(t, r.Err)
 		}
-		require.NoError(t, tier.People.BeginErase(t.Context(), []likes.UserID{user}, 0))
-		hash = tier.People.HashUser(user).String()
+		require.NoError(t, assembly.Users.BeginErase(t.Context(), []likes.UserID{user}, 0))
+		hash = assembly.Users.HashUser(user).String()
 	})
 
 	var log logtest.Buffer
@@ -51,8 +51,8 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	cfg.Erase.MaxRate = 1 // for 300 rows: it is stopped long before
 	serve(nil)
 	require.NotContains(t, log.String(), "finished an erasure")
-	withTier(func(tier *service.Tier) {
-		left, err := tier.People.Remains(t.Context(), user)
+	withTier(func(assembly *service.Assembly) {
+		left, err := assembly.Users.Remains(t.Context(), user)
 		require.NoError(t, err)
 		require.True(t, left.Any())
 	})
@@ -61,11 +61,11 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	serve(func() bool { return strings.Contains(log.String(), "no erasure is left unfinished") })
 	require.Contains(t, log.String(), "user_hash="+hash)
 	require.NotContains(t, log.String(), "7431765002")
-	withTier(func(tier *service.Tier) {
-		left, err := tier.People.Remains(t.Context(), user)
+	withTier(func(assembly *service.Assembly) {
+		left, err := assembly.Users.Remains(t.Context(), user)
 		require.NoError(t, err)
 		require.False(t, left.Any())
-		require.ErrorIs(t, tier.Service.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{
+		require.ErrorIs(t, assembly.Service.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{
 			Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: user,
 		}}})[0].Err, likes.ErrErased)
 	})

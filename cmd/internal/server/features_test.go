@@ -142,7 +142,7 @@ func checkNewNames(home, far caller) {
 }
 
 func requireNoName(c caller, names ...string) {
-	require.NoError(c.t, tables.Walk(c.t.Context(), c.s.tier().Tables()[0], tables.TextIDs, func(rows []tables.Row) error {
+	require.NoError(c.t, tables.Walk(c.t.Context(), c.s.assembly().Tables()[0], tables.TextIDs, func(rows []tables.Row) error {
 		for _, r := range rows {
 			require.NotContains(c.t, names, r.Bytes)
 		}
@@ -243,7 +243,7 @@ func checkLive(home, far caller) {
 }
 
 func (c caller) key(kind ids.Kind, text string) int64 {
-	keys, err := c.s.tier().Codec.Parse(c.t.Context(), kind, ids.Fresh, text)
+	keys, err := c.s.assembly().Codec.Parse(c.t.Context(), kind, ids.Fresh, text)
 	require.NoError(c.t, err)
 	return keys[0]
 }
@@ -275,7 +275,7 @@ func checkMerge(home, far caller) {
 		home.until(`{"likes":2,"views":2}`, "GET", "/v1/count?item_type=post&counter_types=likes,views&item_id="+item, "")
 	}
 	item := func(id string) likes.Item { return likes.Item{Type: 1, ID: likes.ItemID(home.key(ids.Items, id))} }
-	moved, err := home.s.tier().MergeItems(home.t.Context(), itemmerge.Request{From: item("copy"), Into: item("original")})
+	moved, err := home.s.assembly().MergeItems(home.t.Context(), itemmerge.Request{From: item("copy"), Into: item("original")})
 	require.NoError(home.t, err)
 	require.Equal(home.t, []itemmerge.Moved{{Counter: "likes", Added: 1, Both: 1}, {Counter: "views", Added: 2}}, moved[:2])
 	for _, c := range []caller{home, far} {

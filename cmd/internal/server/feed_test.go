@@ -189,7 +189,7 @@ func TestFeedStatements(t *testing.T) {
 					return r.log.during(func() { r.as(user).write("GET", path+strings.Join(counters, ","), "") }, keys...)
 				})
 			}
-			if cached, ok := r.s.tier().Service.(preload.Counts); ok { // Serve reads only the process's memory
+			if cached, ok := r.s.assembly().Service.(preload.Counts); ok { // Serve reads only the process's memory
 				item, n := likes.Item{Type: 1, ID: likes.ItemID(keys[5])}, int64(0)
 				settles("a like that reaches the memory without a read", 0, func() int {
 					n++
@@ -197,7 +197,7 @@ func TestFeedStatements(t *testing.T) {
 					r.as(fmt.Sprint("fan", n)).write("POST", "/v1/like", post("ann5"))
 					// A gap in the log would make the instance forget the count, so this gives up after a few polls.
 					for poll, end := time.Tick(20*time.Millisecond), time.Now().Add(3*time.Second); time.Now().Before(end); <-poll {
-						counts, generation := cached.Near()
+						counts, generation := cached.LocalCache()
 						_, own := counts.Fresh(store.Key{Counter: likes.Likes, Item: item}, time.Now())
 						absent, _ := counts.Serve(nil, generation, []likes.Counter{likes.Likes}, []likes.Item{item}, func(_ int, _ store.Key, v *localcache.Count) bool { return v.N == n })
 						if !own && len(absent) == 0 {
@@ -247,7 +247,7 @@ func TestFeedStatements(t *testing.T) {
 			recording, err := other.Recording(t.Context())
 			require.NoError(t, err)
 			require.False(t, recording, "without the change feed, no trigger adds to the statements counted above")
-			before := r.s.tier().Journal.View().Stamp
+			before := r.s.assembly().Journal.View().Stamp
 			for _, key := range keys[:20] { // new items in the same buckets of the journal
 				_, _, err = other.PutItem(t.Context(), store.ItemChange{Item: likes.Item{Type: 2, ID: likes.ItemID(key)}})
 				require.NoError(t, err)
@@ -255,7 +255,7 @@ func TestFeedStatements(t *testing.T) {
 			private := likes.Item{Type: 1, ID: likes.ItemID(keys[18])}
 			_, _, err = other.PutItem(t.Context(), store.ItemChange{Item: private, Level: visibility.Private})
 			require.NoError(t, err)
-			view := r.s.tier().Journal.View()
+			view := r.s.assembly().Journal.View()
 			require.Eventually(t, func() bool { return !view.RowUnchanged(before, private) }, time.Minute, time.Millisecond)
 			for _, key := range keys[:19] {
 				item := likes.Item{Type: 1, ID: likes.ItemID(key)}

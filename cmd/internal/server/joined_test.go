@@ -14,11 +14,11 @@ import (
 
 func TestARegionWithAGapIsNotReadyUntilRepaired(t *testing.T) {
 	ctx, servers := t.Context(), serveText(t, "5", nil)
-	first, all := servers[0].tier(), servers[0].tier().AsSide().Embedded
+	first, all := servers[0].assembly(), servers[0].assembly().AsSide().Embedded
 	caller{t, servers[0], "ann"}.write("POST", "/v1/like", post("a"))
 	// The region's servers start for the first time, long after its join.
-	servers[2].tier().StopRegionWorkers()
-	require.NoError(t, servers[2].tier().Region().Tables().SetNote(ctx, "joined", `[{"End":1,"StartBy":"2020-01-01T00:00:00Z"}]`))
+	servers[2].assembly().StopRegionWorkers()
+	require.NoError(t, servers[2].assembly().Region().Tables().SetNote(ctx, "joined", `[{"End":1,"StartBy":"2020-01-01T00:00:00Z"}]`))
 	_, err := all.Stop(ctx, "ap-south")
 	require.NoError(t, err)
 	_, err = all.Start(ctx, "ap-south")

@@ -15,7 +15,7 @@ func TestDoctorWarnsOfAnItemThatOutgrowsOrderLatest(t *testing.T) {
 	for _, setup := range []string{"1", "postgres"} {
 		w := writers{caller{t, serveText(t, setup, nil)[0], "backend"}}
 		warns := func() bool {
-			findings := service.Diagnose(t.Context(), w.s.tier().Config, 1)
+			findings := service.Diagnose(t.Context(), w.s.assembly().Config, 1)
 			return slices.ContainsFunc(findings, func(f doctor.Finding) bool { return f.Check == "latest likers" })
 		}
 

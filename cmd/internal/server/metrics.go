@@ -26,9 +26,9 @@ func (s *Server) openHooks() (err error) {
 		return float64(s.hot.Above(float64(s.cfg.Hot.Threshold), hot.Sudden))
 	})
 	hooks.Hooks = tier2.Hooks{
-		Hooks: writepath.Hooks{Flushed: m.Flushed, Forgot: m.Forgot, Wrote: s.hot.Wrote, Answered: m.Answered},
-		Read:  func(kind string, from tier2.Reads) { countReads(m, kind, from) },
-		Told:  m.CacheTold, Drained: m.CacheDrained, Spooled: m.Spooled, Replayed: m.Replayed, Degraded: m.ReadsDegraded,
+		Hooks:        writepath.Hooks{Flushed: m.Flushed, Forgot: m.Forgot, Wrote: s.hot.Wrote, Answered: m.Answered},
+		Read:         func(kind string, from tier2.Reads) { countReads(m, kind, from) },
+		CacheWritten: m.CacheTold, Drained: m.CacheDrained, Spooled: m.Spooled, Replayed: m.Replayed, Degraded: m.ReadsDegraded,
 	}
 	hooks.Instance = tier3.Hooks{
 		Flushed: m.Flushed, Answered: m.Answered, Spooled: m.Spooled, Replayed: m.Replayed, Noted: m.LogNoted, Watched: m.LogWatched,
@@ -63,7 +63,7 @@ func (s *Server) openTraces(ctx context.Context) error {
 
 // countReads adds the reads of one call to the cache metrics, by result.
 func countReads(m *telemetry.Metrics, kind string, from tier2.Reads) {
-	m.CacheRead(kind, "near", from.Near)
+	m.CacheRead(kind, "near", from.Local)
 	m.CacheRead(kind, "hit", from.Hit)
 	m.CacheRead(kind, "miss", from.Miss)
 	m.CacheRead(kind, "stale", from.Stale)
@@ -71,15 +71,15 @@ func countReads(m *telemetry.Metrics, kind string, from tier2.Reads) {
 }
 
 // gauges registers the gauges for lag and queue lengths.
-func gauges(m *telemetry.Metrics, tier func() *service.Tier) {
+func gauges(m *telemetry.Metrics, tier func() *service.Assembly) {
 	// The log and the lanes.
 	behind := func(of func(tier3.Behind) float64) func() float64 {
 		return func() (worst float64) {
-			t := tier()
-			if t.Behind == nil {
+			a := tier()
+			if a.Behind == nil {
 				return 0
 			}
-			for _, b := range t.Behind() {
+			for _, b := range a.Behind() {
 				worst = max(worst, of(b))
 			}
 			return worst
@@ -113,19 +113,19 @@ func gauges(m *telemetry.Metrics, tier func() *service.Tier) {
 
 	// This instance.
 	m.Gauge("likectl_instance_lease_seconds", "Time left on the lease of this instance's id.", func() float64 {
-		t := tier()
-		if t.Held == nil {
+		a := tier()
+		if a.Held == nil {
 			return 0
 		}
-		return t.Held().Seconds()
+		return a.Held().Seconds()
 	})
 	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(tier().Queued()) })
 	m.Gauge("likectl_sharded_counters", "Hot counters that have shards, as this aggregator last saw them.", func() float64 {
-		t := tier()
-		if t.Sharded == nil {
+		a := tier()
+		if a.Sharded == nil {
 			return 0
 		}
-		return float64(t.Sharded())
+		return float64(a.Sharded())
 	})
 
 	// Recounts after a restart or failover.
@@ -140,11 +140,11 @@ func gauges(m *telemetry.Metrics, tier func() *service.Tier) {
 
 	// Bloom filters.
 	filter := func() (keys, bytes int64) {
-		t := tier()
-		if t.FilterSize == nil {
+		a := tier()
+		if a.FilterSize == nil {
 			return 0, 0
 		}
-		return t.FilterSize()
+		return a.FilterSize()
 	}
 	m.Gauge("likectl_filter_edges", "Edges in the service's Bloom filters.", func() float64 {
 		keys, _ := filter()
@@ -158,13 +158,13 @@ func gauges(m *telemetry.Metrics, tier func() *service.Tier) {
 
 // cacheBacklog returns the age of the oldest change that waits for Redis to come back. It asks the database, because the
 // repair passes that count such changes do not run during the outage.
-func cacheBacklog(t *service.Tier) time.Duration {
-	if !slices.ContainsFunc(t.Backends, func(b *breaker.Backend) bool { return b.Name() == "redis" && !b.Up() }) {
+func cacheBacklog(a *service.Assembly) time.Duration {
+	if !slices.ContainsFunc(a.Backends, func(b *breaker.Backend) bool { return b.Name() == "redis" && !b.Up() }) {
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second) //nolint:forbidigo // a gauge has no context
 	defer cancel()
-	_, oldest, _ := t.Stores.All.DirtyRows(ctx, 1) // another alert reports a database that is down
+	_, oldest, _ := a.Stores.All.DirtyRows(ctx, 1) // another alert reports a database that is down
 	return oldest
 }
 
@@ -176,11 +176,11 @@ func (s *Server) feedGauges() {
 }
 
 // appliedAge returns the age of the databases' progress through the log. It is 0 if there is no log, or if that is unknown.
-func appliedAge(t *service.Tier) time.Duration {
-	if t.Applied == nil {
+func appliedAge(a *service.Assembly) time.Duration {
+	if a.Applied == nil {
 		return 0
 	}
-	applied := t.Applied()
+	applied := a.Applied()
 	if applied.IsZero() {
 		return 0
 	}

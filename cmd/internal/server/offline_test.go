@@ -38,7 +38,7 @@ func stoppedRegions(t *testing.T) (config.Config, likes.UserID) {
 	cfg.Regions, cfg.Counters = cfg.Regions[:2], config.Counters{"heart": {ID: 10, Kind: "set"}}
 	all, err := Open(ctx, cfg, service.Quiet(), false)
 	require.NoError(t, err)
-	ann, err := service.Key[likes.UserID](ctx, all.regions()[1].tier().Codec, ids.Users, ids.Create, "ann@example.com")
+	ann, err := service.Key[likes.UserID](ctx, all.regions()[1].assembly().Codec, ids.Users, ids.Create, "ann@example.com")
 	require.NoError(t, err)
 	ended, end := context.WithCancel(ctx)
 	end()
@@ -106,11 +106,11 @@ func TestACommandOnStoppedRegionsReachesAllOfThem(t *testing.T) {
 		require.ErrorContains(t, err, "one region of tier 5")
 		if fewer := cfg; !recorded { // a recorded topology names the missing region
 			fewer.Regions = cfg.Regions[:1]
-			_, err = service.OpenTier(t.Context(), fewer, service.Options{})
+			_, err = service.Assemble(t.Context(), fewer, service.Options{})
 			require.Equal(t, cli.Usage, cli.CodeOf(err))
 		}
 
-		home, err := service.OpenTier(t.Context(), byFolder(cfg.Data), service.Options{})
+		home, err := service.Assemble(t.Context(), byFolder(cfg.Data), service.Options{})
 		require.NoError(t, err)
 		has, err := home.Erasures.Remains(t.Context(), ann)
 		require.NoError(t, err)
@@ -123,14 +123,14 @@ func TestACommandOnStoppedRegionsReachesAllOfThem(t *testing.T) {
 
 func TestOwnersFixTheKindOfUserIDs(t *testing.T) {
 	cfg := byFolder(t.TempDir())
-	tier, err := service.OpenTier(t.Context(), cfg, service.Options{Create: true, Register: true})
+	assembly, err := service.Assemble(t.Context(), cfg, service.Options{Create: true, Register: true})
 	require.NoError(t, err)
 	items := []tables.Row{{N: [9]int64{1, 1, 0}}, {N: [9]int64{1, 2, 7}}} // only the second has an owner
-	require.NoError(t, tier.Tables()[0].Write(t.Context(), tables.Batch{Table: tables.Items, Put: items}))
-	require.NoError(t, tier.Close(t.Context()))
+	require.NoError(t, assembly.Tables()[0].Write(t.Context(), tables.Batch{Table: tables.Items, Put: items}))
+	require.NoError(t, assembly.Close(t.Context()))
 
 	cfg.IDs.Users = "text"
-	_, err = service.OpenTier(t.Context(), cfg, service.Options{Create: false, Register: true})
+	_, err = service.Assemble(t.Context(), cfg, service.Options{Create: false, Register: true})
 	require.ErrorContains(t, err, "the store has integer ids for users")
 }
 
@@ -138,7 +138,7 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 	const idle = likes.UserID(7) // has no edges
 	ctx := t.Context()
 	cfg, ann := stoppedRegions(t)
-	home, err := service.OpenTier(ctx, cfg, service.Options{})
+	home, err := service.Assemble(ctx, cfg, service.Options{})
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
 		counts, err := home.EmbeddedRegions()[1].Stores.Region(cfg).Counts(ctx, []store.Key{{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}}})
@@ -155,13 +155,13 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 		require.NoError(t, errors.Join(err, r.Close(ctx)))
 	}
 	closeWith(1, alone)
-	home, err = service.OpenTier(ctx, alone, service.Options{})
+	home, err = service.Assemble(ctx, alone, service.Options{})
 	require.NoError(t, err)
 	eraseUser(t, home.Erasures, ann)
 	eraseUser(t, home.Erasures, idle)
 	closeWith(2, cfg)
 
-	home, err = service.OpenTier(ctx, cfg, service.Options{KeepBacklog: true}) // the other region is not running
+	home, err = service.Assemble(ctx, cfg, service.Options{KeepBacklog: true}) // the other region is not running
 	require.NoError(t, err)
 	receipts, err := home.Receipts(cfg)
 	require.NoError(t, err)
@@ -169,7 +169,7 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 	require.ErrorIs(t, err, likes.ErrNotYet)
 	require.NoError(t, home.Close(ctx))
 
-	home, err = service.OpenTier(ctx, cfg, service.Options{})
+	home, err = service.Assemble(ctx, cfg, service.Options{})
 	require.NoError(t, err)
 	eraseUser(t, home.Erasures, ann)
 	eraseUser(t, home.Erasures, idle)
@@ -178,15 +178,15 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 }
 
 func TestAnErasureCoversTheCountersOfOtherProcesses(t *testing.T) {
-	ctx, tier := t.Context(), serveText(t, "4", nil)[0].tier()
+	ctx, assembly := t.Context(), serveText(t, "4", nil)[0].assembly()
 	edge := likes.Edge{Counter: likes.ConfiguredCounter(61, false), Item: likes.Item{Type: 1, ID: 1}, User: 1}
 	added := []tables.Row{{N: [9]int64{int64(edge.Counter)}, Bytes: "newer"}}
-	require.NoError(t, tier.Tables()[0].Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added}))
-	require.NoError(t, tier.Service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 1)}})[0].Err)
-	require.NoError(t, tier.Barrier(ctx))
+	require.NoError(t, assembly.Tables()[0].Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added}))
+	require.NoError(t, assembly.Service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 1)}})[0].Err)
+	require.NoError(t, assembly.Barrier(ctx))
 
-	has, err := tier.Erasures.Remains(ctx, edge.User)
+	has, err := assembly.Erasures.Remains(ctx, edge.User)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, has.Edges)
-	require.EqualValues(t, 1, eraseUser(t, tier.Erasures, edge.User).Removed.Edges)
+	require.EqualValues(t, 1, eraseUser(t, assembly.Erasures, edge.User).Removed.Edges)
 }

@@ -22,14 +22,14 @@ type writers struct{ caller }
 
 // load imports rows of user, item, counter and time.
 func (w writers) load(rows ...string) {
-	tier := w.s.tier()
+	assembly := w.s.assembly()
 	r, err := importer.OpenReader(strings.NewReader("user_id,item_id,counter,liked_at\n"+strings.Join(rows, "\n")),
-		importer.ReaderConfig{Types: tier.Types(), ItemType: "post", Text: tier.Codec.Text})
+		importer.ReaderConfig{Types: assembly.Types(), ItemType: "post", Text: assembly.Codec.Text})
 	require.NoError(w.t, err)
-	work, err := importer.NewImport(r, tier.Apply, importer.DefaultConfig())
+	work, err := importer.NewImport(r, assembly.Apply, importer.DefaultConfig())
 	require.NoError(w.t, err)
-	work.SetKeysWith(tier.Codec.Resolver)
-	require.NoError(w.t, tier.Barrier(w.t.Context()))
+	work.SetKeysWith(assembly.Codec.Resolver)
+	require.NoError(w.t, assembly.Barrier(w.t.Context()))
 	_, err = work.Run(w.t.Context())
 	require.NoError(w.t, err)
 }
@@ -41,14 +41,14 @@ func (w writers) item(id string) likes.Item {
 func (w writers) userID(id string) likes.UserID { return likes.UserID(w.key(ids.Users, id)) }
 
 func (w writers) mergeItems(from, into string) {
-	merges := w.s.tier().ItemMerges()
+	merges := w.s.assembly().ItemMerges()
 	merges.Drain, merges.Settle = nil, 0 // no request is in flight
 	_, err := merges.Merge(w.t.Context(), itemmerge.Request{From: w.item(from), Into: w.item(into)})
 	require.NoError(w.t, err)
 }
 
 func (w writers) mergeUsers(from, into string) {
-	work, err := erase.New(w.s.tier().Erasures, erase.Config{Users: []likes.UserID{w.userID(from)}, Into: w.userID(into), PerSecond: 1000},
+	work, err := erase.New(w.s.assembly().Erasures, erase.Config{Users: []likes.UserID{w.userID(from)}, Into: w.userID(into), PerSecond: 1000},
 		func(likes.UserID, store.Erasure) error { return nil })
 	require.NoError(w.t, err)
 	_, err = work.Run(w.t.Context())
@@ -57,12 +57,12 @@ func (w writers) mergeUsers(from, into string) {
 
 // reactions returns the time of each reaction that a user has stored on an item.
 func (w writers) reactions(user, item string) map[string]time.Time {
-	tier, all := w.s.tier(), map[string]time.Time{}
-	require.NoError(w.t, tier.Barrier(w.t.Context()))
-	for _, c := range tier.Counters().Sets() {
+	assembly, all := w.s.assembly(), map[string]time.Time{}
+	require.NoError(w.t, assembly.Barrier(w.t.Context()))
+	for _, c := range assembly.Counters().Sets() {
 		var r [1]likes.Register
-		if require.NoError(w.t, tier.Store.Registers(w.t.Context(), c, w.userID(user), []likes.Item{w.item(item)}, r[:])); r[0].Liked {
-			all[tier.Counters().Name(c)] = r[0].LikedAt
+		if require.NoError(w.t, assembly.Store.Registers(w.t.Context(), c, w.userID(user), []likes.Item{w.item(item)}, r[:])); r[0].Liked {
+			all[assembly.Counters().Name(c)] = r[0].LikedAt
 		}
 	}
 	return all
@@ -85,7 +85,7 @@ var orderCases = map[string]func(w writers){
 			Fixed: likes.ClockAt(time.Now().Add(time.Second), 0), LikedAt: time.Date(2090, 1, 1, 0, 0, 0, 0, time.UTC),
 		}
 		require.Empty(w.t, w.reactions("a", "a2"))
-		require.NoError(w.t, w.s.tier().Apply(w.t.Context(), []likes.Mutation{again})[0].Err)
+		require.NoError(w.t, w.s.assembly().Apply(w.t.Context(), []likes.Mutation{again})[0].Err)
 		require.Empty(w.t, w.reactions("a", "a2"))
 	},
 	"a postdated vote loses to a later request in both merges": func(w writers) {
@@ -147,7 +147,7 @@ func TestASpooledRepeatKeepsTheTimeOfTheLike(t *testing.T) {
 	op := func(op likes.Op, user string, age time.Duration) likes.Mutation {
 		return likes.Mutation{Op: op, Edge: likes.Edge{Counter: likes.Likes, Item: w.item("a"), User: w.userID(user)}, Fixed: likes.ClockAt(now.Add(-age), 1)}
 	}
-	require.NoError(t, w.s.tier().Stores.Spool.Append(t.Context(),
+	require.NoError(t, w.s.assembly().Stores.Spool.Append(t.Context(),
 		[]likes.Mutation{op(likes.Set, "ann", 0), op(likes.Clear, "bob", time.Second), op(likes.Set, "bob", 0)}))
 	require.Equal(t, 1998, w.reactions("ann", "a")["likes"].UTC().Year())
 	require.Equal(t, now.Year(), w.reactions("bob", "a")["likes"].UTC().Year())

@@ -44,36 +44,36 @@ func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) 
 		caller{t, s, "ann"}.write("POST", "/v1/like", post("a"))
 		_, err = s.host.Migrate(ctx, migrate.Request{Action: migrate.ActionRun, Target: target, Execute: true})
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return s.tier().Postgres != nil && !s.host.Node.Record().Active() }, time.Minute, 20*time.Millisecond)
-		without := s.tier().Config
+		require.Eventually(t, func() bool { return s.assembly().Postgres != nil && !s.host.Node.Record().Active() }, time.Minute, 20*time.Millisecond)
+		without := s.assembly().Config
 		without.IDs.NFC = false
-		require.ErrorContains(t, service.Target{Config: without, Admin: ""}.With(ctx, service.Options{}, func(*service.Installation) error { return nil }), "set ids.nfc to true")
+		require.ErrorContains(t, service.Target{Config: without, Admin: ""}.With(ctx, service.Options{}, func(*service.Service) error { return nil }), "set ids.nfc to true")
 	})
 
 	cfg := byFolder(t.TempDir())
 	cfg.Postgres.DSN = config.Secret(dsn)
-	tier, err := service.OpenTier(ctx, cfg, service.Options{})
+	assembly, err := service.Assemble(ctx, cfg, service.Options{})
 	require.NoError(t, err)
-	defer func() { require.NoError(t, tier.Close(ctx)) }()
-	require.NoError(t, tier.Barrier(ctx))
+	defer func() { require.NoError(t, assembly.Close(ctx)) }()
+	require.NoError(t, assembly.Barrier(ctx))
 
 	t.Run("the log", func(t *testing.T) {
-		require.NoError(t, tier.EditProfile(ctx, func(p *settings.Profile) { p.Tier = 3 }))
-		require.Equal(t, cli.Usage, cli.CodeOf(tier.Barrier(ctx)))
-		require.ErrorContains(t, tier.Erasures.BeginErase(ctx, []likes.UserID{1}, 2), "does not name its log")
+		require.NoError(t, assembly.EditProfile(ctx, func(p *settings.Profile) { p.Tier = 3 }))
+		require.Equal(t, cli.Usage, cli.CodeOf(assembly.Barrier(ctx)))
+		require.ErrorContains(t, assembly.Erasures.BeginErase(ctx, []likes.UserID{1}, 2), "does not name its log")
 
-		eraseUser(t, tier.Erasures, 3)
-		require.NoError(t, tier.Postgres[0].EraseDirty(ctx, 3, func([]likes.Edge) error { return nil })) // as an aggregator does, however far it lags
-		tier.Secret = make([]byte, 32)
-		receipts, err := tier.Receipts(cfg)
+		eraseUser(t, assembly.Erasures, 3)
+		require.NoError(t, assembly.Postgres[0].EraseDirty(ctx, 3, func([]likes.Edge) error { return nil })) // as an aggregator does, however far it lags
+		assembly.Secret = make([]byte, 32)
+		receipts, err := assembly.Receipts(cfg)
 		require.NoError(t, err)
 		_, err = receipts.Receipt(ctx, 3)
 		require.ErrorContains(t, err, "may still wait in the log")
 	})
 	t.Run("the regions", func(t *testing.T) {
-		require.NoError(t, tier.EditProfile(ctx, func(p *settings.Profile) { p.Tier, p.Regions = 5, []string{"a", "b"} }))
-		require.ErrorContains(t, tier.Erasures.BeginErase(ctx, []likes.UserID{1}, 0), "one region of tier 5")
-		_, err := service.OpenTier(ctx, cfg, service.Options{})
+		require.NoError(t, assembly.EditProfile(ctx, func(p *settings.Profile) { p.Tier, p.Regions = 5, []string{"a", "b"} }))
+		require.ErrorContains(t, assembly.Erasures.BeginErase(ctx, []likes.UserID{1}, 0), "one region of tier 5")
+		_, err := service.Assemble(ctx, cfg, service.Options{})
 		require.Equal(t, cli.Usage, cli.CodeOf(err))
 	})
 }

@@ -19,7 +19,7 @@ import (
 // The second region becomes home and is lost, while the first lags behind the third.
 func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	ctx, servers := t.Context(), serveText(t, "5", map[string]any{"erase.api": true})
-	first, all := servers[0].tier(), servers[0].tier().AsSide().Embedded
+	first, all := servers[0].assembly(), servers[0].assembly().AsSide().Embedded
 	us, ap := caller{t, servers[0], "backend"}, caller{t, servers[2], "backend"}
 	running := func() []*tier5.Stores {
 		return tables.Map(first.EmbeddedRegions(), func(r service.EmbeddedRegion) *tier5.Stores { return r.Region() })
@@ -111,15 +111,15 @@ func checkVerification(t *testing.T, all []*tier5.Stores) {
 func TestARegionThatMissedAPromotionServesOnlyTheNewCatalog(t *testing.T) {
 	t.Parallel()
 	ctx, servers := t.Context(), serveText(t, "5", nil)
-	all, home, returning := servers[0].tier().AsSide().Embedded, servers[0].tier().Region(), servers[1].tier()
+	all, home, returning := servers[0].assembly().AsSide().Embedded, servers[0].assembly().Region(), servers[1].assembly()
 	returning.StopRegionWorkers()
 	running := caller{t, servers[2], "ann"}
-	running.s.tier().StopRegionWorkers()
+	running.s.assembly().StopRegionWorkers()
 	topology, err := home.Topology(ctx)
 	require.NoError(t, err)
 	topology.Epoch++
 	for _, s := range servers {
-		_, err = s.tier().Region().Adopt(ctx, topology)
+		_, err = s.assembly().Region().Adopt(ctx, topology)
 		require.NoError(t, err)
 	}
 	_, err = all.Stop(ctx, "eu-west")
@@ -127,17 +127,17 @@ func TestARegionThatMissedAPromotionServesOnlyTheNewCatalog(t *testing.T) {
 	caller{t, servers[0], "backend"}.write("DELETE", "/v1/items", post("gone"))
 
 	const gone = "/v1/count?item_type=post&item_id=gone"
-	require.NoError(t, running.s.tier().Stores.Regions.Refresh(ctx))
+	require.NoError(t, running.s.assembly().Stores.Regions.Refresh(ctx))
 	require.Contains(t, running.call("GET", gone, ""), "503 ")
 	running.until("503 ", "GET", "/readyz", "")
-	running.s.tier().StartRegionWorkers(ctx, running.s.host.RegionMetrics(), func() {})
+	running.s.assembly().StartRegionWorkers(ctx, running.s.host.RegionMetrics(), func() {})
 	running.until("200 ", "GET", "/readyz", "")
 	require.Contains(t, running.call("GET", gone, ""), "404 ")
 
 	_, err = all.Start(ctx, "eu-west")
 	require.NoError(t, err)
 	servers = servers[0].regions()
-	c := caller{t, servers[slices.IndexFunc(servers, func(s *Server) bool { return s.tier().Config.Region == "eu-west" })], "ann"}
+	c := caller{t, servers[slices.IndexFunc(servers, func(s *Server) bool { return s.assembly().Config.Region == "eu-west" })], "ann"}
 	c.until("200 ", "GET", "/readyz", "")
 	require.Contains(t, c.call("GET", gone, ""), "404 ")
 }

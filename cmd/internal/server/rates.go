@@ -39,15 +39,15 @@ func (s *stack) rates() (httpapi.Rates, error) {
 
 // sharedLimits returns the rate limit state that instances share in Redis, or nil if each process keeps its own.
 func (s *stack) sharedLimits() (*ratelimit.Shared, error) {
-	if s.Tier.Stores.Cache == nil || !s.cfg.Limits.Shared {
+	if s.Assembly.Stores.Cache == nil || !s.cfg.Limits.Shared {
 		return nil, nil //nolint:nilnil // a nil *Shared is valid: its limiters keep their state in memory
 	}
-	c, inRedis := ratelimit.DefaultShared(), limits.Default(s.Tier.Secret) // the secret is used to hash user ids and addresses
-	c.Timeout = s.Tier.Config.Redis.Timeout
+	c, inRedis := ratelimit.DefaultShared(), limits.Default(s.Assembly.Secret) // the secret is used to hash user ids and addresses
+	c.Timeout = s.Assembly.Config.Redis.Timeout
 	inRedis.Timeout = c.Timeout
-	inRedis.Send = s.Tier.Stores.Cache.Send
+	inRedis.Send = s.Assembly.Stores.Cache.Send
 	c.Decided, c.Failed, c.Log = s.metrics.LimitDecided, s.metrics.LimitFailed, s.log
-	store, err := limits.Start(s.Tier.Stores.Cache.Client(), inRedis)
+	store, err := limits.Start(s.Assembly.Stores.Cache.Client(), inRedis)
 	if err != nil {
 		return nil, err
 	}

@@ -19,13 +19,13 @@ func (s *Server) trackRecent() (err error) {
 }
 
 func (s *stack) startReconciler() error {
-	c, t := s.cfg.Reconcile, s.Tier
+	c, a := s.cfg.Reconcile, s.Assembly
 	schedule, err := reconcile.StartSchedule(reconcile.ScheduleConfig{
 		Sample: c.Sample, Every: c.Every, Tolerance: c.Tolerance,
 		BigEvery: c.BigEvery, BigTolerance: c.BigTolerance, PerSecond: c.MaxRate,
 	}, reconcile.Deps{
-		Auditor: t.Auditor, Sampler: t.Sampler, Turns: t.Turns, Recent: s.recent, Log: s.log,
-		Cache: t.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled, Cached: s.metrics.CacheCompared,
+		Auditor: a.Auditor, Sampler: a.Sampler, Locks: a.JobLocks, Recent: s.recent, Log: s.log,
+		Cache: a.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled, Cached: s.metrics.CacheCompared,
 	})
 	if err == nil {
 		s.Workers.Push("scheduled reconcile", schedule.Close)

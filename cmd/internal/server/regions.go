@@ -43,13 +43,13 @@ func (s *Server) ServeRegion(ctx context.Context, of config.Config, n int) (r se
 	}
 	close(next.announced)
 	log.Info("region started", "api", next.Addr(), "admin", next.AdminAddr())
-	return service.EmbeddedRegion{Tier: next.tier(), Server: next}, nil
+	return service.EmbeddedRegion{Assembly: next.assembly(), Server: next}, nil
 }
 
 // regions returns this server, followed by the servers of the other embedded regions.
 func (s *Server) regions() []*Server {
 	all := []*Server{s}
-	for _, r := range s.tier().EmbeddedRegions() {
+	for _, r := range s.assembly().EmbeddedRegions() {
 		if other, ok := r.Server.(*Server); ok && other != s {
 			all = append(all, other)
 		}
@@ -61,7 +61,7 @@ func (s *Server) regions() []*Server {
 func (s *Server) migrate(ctx context.Context, q migrate.Request) (migrate.Status, error) {
 	status, err := s.host.Migrate(ctx, q)
 	status.URLs = map[string]string{}
-	for _, r := range s.tier().EmbeddedRegions() {
+	for _, r := range s.assembly().EmbeddedRegions() {
 		if server, ok := r.Server.(*Server); ok && server.Addr() != "" {
 			status.URLs[r.Config.Region] = "http://" + server.Addr()
 		}

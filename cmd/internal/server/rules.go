@@ -22,7 +22,7 @@ func (s *Server) settleRules(ctx context.Context) {
 	for _, region := range s.regions() {
 		region.recordRules(ctx)
 	}
-	if s.tier().RulesMayChange() {
+	if s.assembly().RulesMayChange() {
 		s.opened.Go(ctx, "rules", s.watchRules)
 	}
 	if s.cfg.Has(config.RoleAPI) {
@@ -38,12 +38,12 @@ func (s *Server) restoreRules(ctx context.Context) {
 		Log:     s.log,
 		Every:   restoreEvery,
 	}
-	job.Run(ctx, func(ctx context.Context) error { return s.tier().RestoreRules(ctx) })
+	job.Run(ctx, func(ctx context.Context) error { return s.assembly().RestoreRules(ctx) })
 }
 
 func (s *Server) recordRules(ctx context.Context) {
-	t := s.tier()
-	if err := t.WhenAnswered(ctx, t.RecordServer); err != nil { // not fatal: a read-only database can still serve reads
+	a := s.assembly()
+	if err := a.WhenAnswered(ctx, a.RecordServer); err != nil { // not fatal: a read-only database can still serve reads
 		s.log.Warn("the store's record of its tier and rules was not updated; commands go by the earlier one until the next start", "error", err)
 	}
 }
@@ -58,7 +58,7 @@ func (s *Server) watchRules(ctx context.Context) {
 		Every:   rulesEvery,
 	}
 	job.Run(ctx, func(ctx context.Context) error {
-		err := s.tier().CheckRules(ctx)
+		err := s.assembly().CheckRules(ctx)
 		if errors.Is(err, service.ErrRulesChanged) {
 			s.failed <- err
 			return lifecycle.ErrDone

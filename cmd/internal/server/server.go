@@ -64,11 +64,11 @@ func (s *Server) Close(ctx context.Context) error { return s.opened.Close(ctx, s
 
 func (s *Server) openListeners(ctx context.Context) error {
 	cfg, log, metrics := s.cfg, s.log, s.metrics
-	gauges(metrics, s.tier) //nolint:contextcheck // a scrape reads them, long after this call
+	gauges(metrics, s.assembly) //nolint:contextcheck // a scrape reads them, long after this call
 	s.feedGauges()
 	s.watchSpools(ctx)
-	metrics.Ladder(func() breaker.Status { return s.host.Serving().Ladder.Status() })
-	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().Config.Tier) })
+	metrics.Modes(func() breaker.Status { return s.host.Serving().Monitor.Status() })
+	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.assembly().Config.Tier) })
 	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.httpLimits(adminConnections), log)
 	if err == nil {
 		s.admin, err = s.listen(ctx, "admin listener", cfg.AdminListen, adminServer)
@@ -86,8 +86,8 @@ func (s *Server) openListeners(ctx context.Context) error {
 	return err
 }
 
-// tier returns the tier that currently serves requests.
-func (s *Server) tier() *service.Tier { return s.host.Serving().Tier }
+// assembly returns the tier that currently serves requests.
+func (s *Server) assembly() *service.Assembly { return s.host.Serving().Assembly }
 
 // adminListener returns the handler of the admin listener. A migration can replace the tier, so requests that depend
 // on the tier are forwarded to whichever tier is serving at the time.
@@ -99,7 +99,7 @@ func (s *Server) adminListener(ctx context.Context) http.Handler {
 	mux.HandleFunc("GET /{$}", adminIndex)
 	admins := adminapi.Config{Authorize: adminapi.AdminOnly(s.tokens), Log: s.log}
 	mux.Handle(adminapi.PathMigrate, adminapi.Migrate(admins, s.migrate))
-	mux.Handle(adminapi.PathBarrier, adminapi.Barrier(admins, func(ctx context.Context) error { return s.tier().Barrier(ctx) }))
+	mux.Handle(adminapi.PathBarrier, adminapi.Barrier(admins, func(ctx context.Context) error { return s.assembly().Barrier(ctx) }))
 	mux.Handle("GET /metrics", s.metrics.Handler())
 	s.startDashboard(ctx).Register(mux)
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
@@ -191,7 +191,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.Stop)
 	defer cancel()
 	err = errors.Join(err, s.Close(ctx))
-	waiting, unread := s.tier().Spooled(ctx)
+	waiting, unread := s.assembly().Spooled(ctx)
 	switch {
 	case unread != nil:
 		s.log.Warn("stopped: the spool cannot be read, so keep the data folder", "data", s.cfg.Data, "error", unread)
@@ -199,7 +199,7 @@ func (s *Server) Serve(ctx context.Context) error {
 		s.log.Warn("stopped: accepted writes still wait in the spool; keep the data folder and start an instance on it to apply them",
 			"operations", waiting, "data", s.cfg.Data)
 	case err == nil:
-		s.log.Info("stopped: every acknowledged write is " + s.tier().Service.Contract().Ack.String())
+		s.log.Info("stopped: every acknowledged write is " + s.assembly().Service.Contract().Ack.String())
 	}
 	return err
 }
@@ -227,4 +227,4 @@ func (s *Server) announceStop() error {
 }
 
 // Side returns the tier that serves, which a migration may have changed.
-func (s *Server) Side() migrate.Side { return s.tier().Side }
+func (s *Server) Side() migrate.Side { return s.assembly().Side }

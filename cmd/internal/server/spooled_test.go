@@ -36,12 +36,12 @@ func TestServer_TakesErasedUsersOutOfItsSpool(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, s.Aside())
 	require.NoError(t, s.Close(t.Context()))
-	tier, err := service.OpenTier(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
+	assembly, err := service.Assemble(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
-	require.NoError(t, tier.People.BeginErase(t.Context(), []likes.UserID{elsewhere}, 0))
-	_, err = tier.People.StepErase(t.Context(), elsewhere, 10)
+	require.NoError(t, assembly.Users.BeginErase(t.Context(), []likes.UserID{elsewhere}, 0))
+	_, err = assembly.Users.StepErase(t.Context(), elsewhere, 10)
 	require.NoError(t, err)
-	require.NoError(t, tier.Close(t.Context()))
+	require.NoError(t, assembly.Close(t.Context()))
 
 	server, stop := startServer(t, cfg, service.Quiet())
 	left := func() []likes.UserID {

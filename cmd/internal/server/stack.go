@@ -31,14 +31,14 @@ type stack struct {
 
 // AddHandlers implements [host.Server].
 func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
-	receipts, err := to.Tier.Receipts(to.Tier.Config)
+	receipts, err := to.Assembly.Receipts(to.Assembly.Config)
 	if err != nil {
 		return err
 	}
-	to.Health.Tier = to.Tier.Config.Tier
-	to.Ladder.AlsoReport(s.providerStatus(time.Now()))
+	to.Health.Tier = to.Assembly.Config.Tier
+	to.Monitor.AlsoReport(s.providerStatus(time.Now()))
 	st := &stack{s, to, erase.NewWorker(receipts)}
-	if waiting := to.Tier.Stores.Spool; waiting != nil {
+	if waiting := to.Assembly.Stores.Spool; waiting != nil {
 		st.erasures.Registry = spoolErasures{Registry: receipts, Spool: waiting}
 	}
 	to.Admin = st.adminHandler()
@@ -68,13 +68,13 @@ const spoolEvery = 200 * time.Millisecond
 // startWorkers starts the background jobs: erasures, item merges, spool maintenance and the reconciler.
 func (s *stack) startWorkers(ctx context.Context) error {
 	s.Workers.Go(ctx, "erasures", func(ctx context.Context) { s.erasures.Run(ctx, s.cfg.Erase.MaxRate, s.log) })
-	s.Workers.Go(ctx, "item merges", s.Tier.ResumeItemMerges)
-	if waiting := s.Tier.LocalSpool(); waiting != nil {
-		waiting.ResolveWith(s.Tier.Codec.Resolver)
-		s.Workers.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.Tier.People, s.log) })
-		if !s.Tier.Side.Needs().Cache {
+	s.Workers.Go(ctx, "item merges", s.Assembly.ResumeItemMerges)
+	if waiting := s.Assembly.LocalSpool(); waiting != nil {
+		waiting.ResolveWith(s.Assembly.Codec.Resolver)
+		s.Workers.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.Assembly.Users, s.log) })
+		if !s.Assembly.Side.Needs().Cache {
 			s.Workers.Go(ctx, "spool", func(ctx context.Context) {
-				spool.Replay(ctx, waiting, spoolEvery, func() bool { return true }, s.Tier.CheckSpooled(s.Tier.Service.Apply), s.metrics.Replayed)
+				spool.Replay(ctx, waiting, spoolEvery, func() bool { return true }, s.Assembly.CheckSpooled(s.Assembly.Service.Apply), s.metrics.Replayed)
 			})
 		}
 	}
@@ -85,7 +85,7 @@ func (s *stack) startWorkers(ctx context.Context) error {
 }
 
 func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
-	versions, err := versiontoken.NewRotating(s.Tier.Secret, s.cfg.Auth.Second())
+	versions, err := versiontoken.NewRotating(s.Assembly.Secret, s.cfg.Auth.Second())
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 	if err != nil {
 		return nil, err
 	}
-	byTime, err := s.Tier.OpenByTime(ctx)
+	byTime, err := s.Assembly.OpenByTime(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -101,24 +101,24 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 	if s.cfg.Erase.API {
 		eraseUser = s.erasures.Erase
 	}
-	catalog := s.Tier.GuardedCatalog()
-	policy := s.Tier.Config.Policy() // a migration's target may have added rules
-	loader := s.Tier.Preloader(s.Visibility)
+	catalog := s.Assembly.GuardedCatalog()
+	policy := s.Assembly.Config.Policy() // a migration's target may have added rules
+	loader := s.Assembly.Preloader(s.Visibility)
 	s.Opened.Go(ctx, "renewal of items", loader.Renew)
 	return httpapi.New(httpapi.Config{
 		// The data.
-		Service:      s.Tier.Service,
-		Writer:       s.Tier.Writer(),
+		Service:      s.Assembly.Service,
+		Writer:       s.Assembly.Writer(),
 		Catalog:      catalog,
 		CheckCatalog: s.checkStore,
 		Preload:      loader,
-		IDs:          s.Tier.Codec,
-		Deferrer:     s.Tier.Deferrer,
+		IDs:          s.Assembly.Codec,
+		Deferrer:     s.Assembly.Deferrer,
 		Types:        s.types,
 		Counters:     service.APICounters(s.cfg),
 		Versions:     versions,
-		MergeTargets: s.Tier.MergeTargets,
-		LateRegions:  s.Tier.LateRegions,
+		MergeTargets: s.Assembly.MergeTargets,
+		LateRegions:  s.Assembly.LateRegions,
 
 		// Access control.
 		Auth:         s.tokens,
@@ -148,7 +148,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		Health:   s.Health,
 		Observer: s.metrics,
 		Tracer:   s.tracer,
-		UserHash: s.Tier.UserHash,
+		UserHash: s.Assembly.UserHash,
 		Logger:   s.log,
 	})
 }
@@ -170,8 +170,8 @@ func (s *stack) demoPage() http.Handler {
 		return nil
 	}
 	return adminapi.LocalOnly(demo.Page{
-		Tier:         s.Tier.Config.Tier,
-		Architecture: s.Tier.Architecture(),
+		Tier:         s.Assembly.Config.Tier,
+		Architecture: s.Assembly.Architecture(),
 		Text:         s.cfg.IDs.Text(),
 		ItemType:     s.itemType(),
 		Counters:     s.cfg.Counters,
@@ -182,7 +182,7 @@ func (s *stack) demoPage() http.Handler {
 
 // checkStore fails while no request may use the store.
 func (s *stack) checkStore(ctx context.Context) error {
-	if err := s.Tier.CheckStarted(ctx); err != nil {
+	if err := s.Assembly.CheckStarted(ctx); err != nil {
 		return err
 	}
 	return s.CheckCatalog(ctx)
@@ -191,7 +191,7 @@ func (s *stack) checkStore(ctx context.Context) error {
 // onceStarted keeps commands away from a database that the server has yet to check.
 func (s *stack) onceStarted(next http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if err := s.Tier.CheckStarted(r.Context()); err != nil {
+		if err := s.Assembly.CheckStarted(r.Context()); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
@@ -203,38 +203,38 @@ func (s *stack) onceStarted(next http.Handler) http.HandlerFunc {
 func (s *stack) adminHandler() http.Handler {
 	mux := httpapi.NewAdmin(s.Health)
 	config := adminapi.Config{
-		Service:     ruledService{s.Tier.Service, s.Tier.Writer()},
-		Groups:      s.Tier.Writer().Groups,
-		Votes:       s.Tier.Conflicts(),
-		ScanIDs:     s.Tier.ScanIDs,
-		Auditor:     s.Tier.Auditor,
-		Walker:      s.Tier.Walker,
+		Service:     ruledService{s.Assembly.Service, s.Assembly.Writer()},
+		Groups:      s.Assembly.Writer().Groups,
+		Votes:       s.Assembly.Conflicts(),
+		ScanIDs:     s.Assembly.ScanIDs,
+		Auditor:     s.Assembly.Auditor,
+		Walker:      s.Assembly.Walker,
 		Hot:         s.hot,
-		Shards:      s.Tier.Shards,
+		Shards:      s.Assembly.Shards,
 		Erasures:    s.erasures,
 		Types:       s.cfg.Items.Types,
 		Authorize:   adminapi.AdminOnly(s.tokens),
 		Log:         s.log,
-		Transfer:    s.Tier,
-		StoreName:   s.Tier.StoreName,
-		IDs:         s.Tier.Codec,
-		Counters:    s.Tier.Counters,
-		MergeItems:  s.Tier.MergeItems,
-		Checkpoints: s.Tier.Checkpoints(),
-		Cache:       s.Tier.Cache,
-		Uncache:     s.Tier.Uncache,
+		Transfer:    s.Assembly,
+		StoreName:   s.Assembly.StoreName,
+		IDs:         s.Assembly.Codec,
+		Counters:    s.Assembly.Counters,
+		MergeItems:  s.Assembly.MergeItems,
+		Checkpoints: s.Assembly.Checkpoints(),
+		Cache:       s.Assembly.Cache,
+		Uncache:     s.Assembly.Uncache,
 		Drifted:     s.metrics.Drifted,
 		Reconciled:  s.metrics.Reconciled,
 	}
-	if s.Tier.Stores.Spool != nil {
-		config.Spool = s.Tier.Stores.Spool
+	if s.Assembly.Stores.Spool != nil {
+		config.Spool = s.Assembly.Stores.Spool
 	}
 
 	backup := func(ctx context.Context, w io.Writer, noWait bool) error {
-		return s.Tier.BackupSource(ctx, noWait).Write(ctx, w)
+		return s.Assembly.BackupSource(ctx, noWait).Write(ctx, w)
 	}
-	routes := adminapi.New(config).WithCatalog(s).WithCatalogPages(s.Tier.CatalogPage).WithBackup(backup).
-		WithSelectedChanges(s.Tier.SelectChanges).WithModeration(s.Tier.Moderator()).WithInspector(s.Tier)
+	routes := adminapi.New(config).WithCatalog(s).WithCatalogPages(s.Assembly.CatalogPage).WithBackup(backup).
+		WithSelectedChanges(s.Assembly.SelectChanges).WithModeration(s.Assembly.Moderator()).WithInspector(s.Assembly)
 	mux.Handle("/admin/v1/", s.onceStarted(routes))
 	return mux
 }
@@ -253,29 +253,29 @@ func (s ruledService) Apply(ctx context.Context, ms []likes.Mutation) []likes.Re
 // batch takes effect in this process at once.
 func (s *stack) WriteCatalog(ctx context.Context, b store.CatalogBatch) (store.CatalogResult, error) {
 	defer b.Invalidate(s.Visibility)
-	return s.Tier.WriteCatalog(ctx, b)
+	return s.Assembly.WriteCatalog(ctx, b)
 }
 
 // activity returns the functions behind three API features: the change feed, the top lists, and the list of followed
 // users who like an item.
 func (s *stack) activity() httpapi.Activity {
-	t := s.Tier
+	a := s.Assembly
 	databases := func() tables.Databases {
-		return tables.Databases{Stores: t.Tables(), Slots: t.Stores.Ledgers("").Slots}
+		return tables.Databases{Stores: a.Tables(), Slots: a.Stores.Ledgers("").Slots}
 	}
-	a := httpapi.Activity{
-		Followed: followed.Finder{Databases: databases, Registers: t.Stores.Registers, Edges: t.Store, Catalog: t.Catalog}.Find,
+	routes := httpapi.Activity{
+		Followed: followed.Finder{Databases: databases, Registers: a.Stores.Registers, Edges: a.Store, Catalog: a.Catalog}.Find,
 		Draining: s.Draining,
 	}
 	if s.cfg.Changes.Enabled {
-		a.Changes = s.Feed.Read
-		a.FilteredChanges = s.Feed.ReadFiltered
+		routes.Changes = s.Feed.Read
+		routes.FilteredChanges = s.Feed.ReadFiltered
 	}
 	if service.Ranks(s.cfg) {
-		lists := t.NewLists(s.Feed)
-		a.Top = lists.Read
-		a.History = lists.History
-		a.Topic = lists.Topic
+		lists := a.NewLists(s.Feed)
+		routes.Top = lists.Read
+		routes.History = lists.History
+		routes.Topic = lists.Topic
 	}
-	return a
+	return routes
 }

@@ -34,7 +34,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if err != nil {
 		return nil, err
 	}
-	s.tier().RecordFolder(ctx)
+	s.assembly().RecordFolder(ctx)
 	s.settleRules(ctx)
 	close(s.announced)
 	return s, nil
@@ -77,20 +77,20 @@ func (s *Server) start(ctx context.Context, adopt bool) error {
 	}
 
 	// Open the databases, check them, open the other stores, and assemble the tier.
-	t, err := service.OpenTier(ctx, s.cfg, service.Options{Serve: true, Register: true, Hooks: s.host.Hooks, Log: s.log})
+	a, err := service.Assemble(ctx, s.cfg, service.Options{Serve: true, Register: true, Hooks: s.host.Hooks, Log: s.log})
 	if err != nil {
 		return err
 	}
-	if err := s.openTokens(ctx, t, adopt); err != nil {
-		return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	if err := s.openTokens(ctx, a, adopt); err != nil {
+		return errors.Join(err, a.Close(context.WithoutCancel(ctx)))
 	}
-	t.WarnMoved(s.cfg)
+	a.WarnMoved(s.cfg)
 
 	// The host now owns the tier. It starts the probes, calls AddHandlers, starts the workers, and follows migrations.
-	if err := s.host.Start(ctx, t, &s.opened); err != nil {
+	if err := s.host.Start(ctx, a, &s.opened); err != nil {
 		return err
 	}
-	if err := s.tier().CheckStart(ctx); err != nil {
+	if err := s.assembly().CheckStart(ctx); err != nil {
 		return err
 	}
 
@@ -114,12 +114,12 @@ func (s *Server) readConfig() (err error) {
 }
 
 // openTokens loads the secret and the keys of external token issuers.
-func (s *Server) openTokens(ctx context.Context, t *service.Tier, adopt bool) error {
-	if err := t.LoadSecret(ctx, adopt); err != nil {
+func (s *Server) openTokens(ctx context.Context, a *service.Assembly, adopt bool) error {
+	if err := a.LoadSecret(ctx, adopt); err != nil {
 		return err
 	}
 	keys := auth.Keys{Sources: s.keys, FileEvery: s.cfg.Auth.FileRefresh, URLEvery: s.cfg.Auth.JWKSRefresh, Log: s.log, Read: s.metrics.KeysRead}
-	tokens, err := auth.Open(ctx, service.AuthConfig(s.cfg, t.Secret, s.cfg.Auth.Cache), keys)
+	tokens, err := auth.Open(ctx, service.AuthConfig(s.cfg, a.Secret, s.cfg.Auth.Cache), keys)
 	if err != nil {
 		return err
 	}

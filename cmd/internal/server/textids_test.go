@@ -74,24 +74,24 @@ func collideHashes(t *testing.T) {
 }
 
 // settle returns when a server's reads show all that it has acknowledged.
-func settle(ctx context.Context, t *service.Tier) error {
-	for stored := (time.Time{}); t.Applied != nil && (stored.IsZero() || !t.Applied().After(stored)); {
-		if stored.IsZero() && tiertest.Applied(ctx, t.Tier, &t.Stores) == nil {
+func settle(ctx context.Context, a *service.Assembly) error {
+	for stored := (time.Time{}); a.Applied != nil && (stored.IsZero() || !a.Applied().After(stored)); {
+		if stored.IsZero() && tiertest.Applied(ctx, a.Tier, &a.Stores) == nil {
 			stored = time.Now()
 		}
 		if err := retry.Sleep(ctx, 40*time.Millisecond); err != nil {
 			return err
 		}
 	}
-	if t.Flush != nil {
-		if _, err := t.Flush(ctx); err != nil {
+	if a.Flush != nil {
+		if _, err := a.Flush(ctx); err != nil {
 			return err
 		}
 	}
-	if !t.Config.Needs().Cache {
+	if !a.Config.Needs().Cache {
 		return nil
 	}
-	return retry.Sleep(ctx, 2*t.Config.Near.Fresh)
+	return retry.Sleep(ctx, 2*a.Config.Near.Fresh)
 }
 
 // awkward spells numbers as ids that need escaping everywhere.
@@ -181,7 +181,7 @@ func conformWithTextIDs(t *testing.T, setup string, settings map[string]any, bri
 	tiertest.Run(t, tiertest.Harness{Open: func(_ testing.TB, n int) *tiertest.Cluster {
 		return &tiertest.Cluster{
 			Services: slices.Repeat([]likes.Service{byNumber{c.WithNames(awkward{})}}, n), Remote: true, Brief: brief,
-			Settle: func(ctx context.Context) error { return settle(ctx, s.tier()) },
+			Settle: func(ctx context.Context) error { return settle(ctx, s.assembly()) },
 		}
 	}})
 }

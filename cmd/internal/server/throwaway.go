@@ -34,7 +34,7 @@ func ServeAndReport(ctx context.Context, cfg config.Config, log *slog.Logger, re
 
 // degraded reports whether a backend is down or has not been checked yet.
 func (s *Server) degraded() bool {
-	status := s.host.Serving().Ladder.Status()
+	status := s.host.Serving().Monitor.Status()
 	down := func(b breaker.BackendStatus) bool { return !b.Up }
 	return status.Mode != breaker.Full || slices.ContainsFunc(status.Backends, down)
 }

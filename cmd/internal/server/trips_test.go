@@ -107,13 +107,13 @@ func TestAFirstLikeTakesThreeRoundTrips(t *testing.T) {
 			like(user, "unknown", "429 {")
 			require.GreaterOrEqual(t, backend.key(ids.Items, "unknown"), int64(ids.FirstHandle), "a refused like stores no id")
 			require.Eventually(t, func() bool { return like(user, "news", "429 {")["postgres"] == 0 }, time.Minute, time.Millisecond, "a refusal is remembered")
-			require.Zero(t, backend.s.tier().Stores.Spool.Len())
+			require.Zero(t, backend.s.assembly().Stores.Spool.Len())
 
 			requireFewTripsForViews(t, backend, network)
 
 			recent := fmt.Sprintf("r:e:1:1:%d:%d", backend.key(ids.Items, "news"), backend.key(ids.Users, user.user))
 			require.Eventually(t, func() bool {
-				ttl := backend.s.tier().Stores.Cache.Client().TTL(t.Context(), recent).Val()
+				ttl := backend.s.assembly().Stores.Cache.Client().TTL(t.Context(), recent).Val()
 				backend.call("POST", "/v1/like", post("news", `"user_id":"`+user.user+`"`))
 				return tier == 2 || ttl > 30*time.Second && ttl <= time.Minute
 			}, time.Minute, 300*time.Millisecond, "redis.applied_ttl")

@@ -41,7 +41,7 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 			if nextval('claims') = 1 then raise query_canceled; end if; return new; end $$;
 		create trigger slow before update of secret on likectl_meta for each row execute function slow()`)
 	s := serveText(t, "2", map[string]any{"postgres.dsn": dsn, "redis.addrs": []string{containers.StartRedis(t).Addr()}})[0]
-	tier, ann := s.tier(), caller{t, s, "ann"}
+	assembly, ann := s.assembly(), caller{t, s, "ann"}
 	user := func(name string) likes.UserID {
 		ann.as(name).write("POST", "/v1/like", post("a"))
 		return likes.UserID(ann.key(ids.Users, name))
@@ -64,10 +64,12 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 		const other = "elsewhere,127.0.0.1:9090,/data"
 		report := func(spooled int) {
 			state, _ := json.Marshal(migrate.Member{Tier: 2, Spooled: spooled})
-			require.NoError(t, tier.Postgres[0].Heartbeat(ctx, other, state))
+			require.NoError(t, assembly.Postgres[0].Heartbeat(ctx, other, state))
 		}
 		guest, member := user("guest"), user("member")
-		merge := func(ctx context.Context) error { return tier.Erasures.BeginErase(ctx, []likes.UserID{guest}, member) }
+		merge := func(ctx context.Context) error {
+			return assembly.Erasures.BeginErase(ctx, []likes.UserID{guest}, member)
+		}
 		waits := func(work func(context.Context) error) {
 			ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 			defer cancel()
@@ -76,25 +78,25 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 			require.False(t, time.Now().Before(deadline), "it gave up by itself")
 		}
 		report(3)
-		waits(tier.Barrier)
+		waits(assembly.Barrier)
 		waits(merge)
 		report(0)
-		require.NoError(t, tier.Barrier(ctx))
+		require.NoError(t, assembly.Barrier(ctx))
 		waits(merge) // it may have begun to spool since
 
 		sql("update likectl_peers set heard = heard - interval '1 minute'")
 		require.Equal(t, cli.Usage, cli.CodeOf(merge(ctx)))
-		_, err := tier.MergeItems(ctx, itemmerge.Request{From: likes.Item{Type: 1, ID: 1}, Into: likes.Item{Type: 1, ID: 2}})
+		_, err := assembly.MergeItems(ctx, itemmerge.Request{From: likes.Item{Type: 1, ID: 1}, Into: likes.Item{Type: 1, ID: 2}})
 		require.ErrorContains(t, err, "migrate evict '"+other)
 
 		const age = "update likectl_peers set heard = heard - interval '2 days' where name = '" + other + "'"
 		sql(age)
-		_, err = migrate.Spooled(ctx, tier.Postgres[0], time.Now(), func(name string) bool { return name != other })
+		_, err = migrate.Spooled(ctx, assembly.Postgres[0], time.Now(), func(name string) bool { return name != other })
 		require.NoError(t, err, "an instance with an empty spool is forgotten")
 		report(3)
 		sql(age)
-		require.NoError(t, tier.Postgres[0].RemovePeer(ctx, "a third instance"))
-		require.ErrorContains(t, tier.Barrier(ctx), "migrate evict '"+other)
+		require.NoError(t, assembly.Postgres[0].RemovePeer(ctx, "a third instance"))
+		require.ErrorContains(t, assembly.Barrier(ctx), "migrate evict '"+other)
 
 		report(0)
 		merged := make(chan error, 1)
@@ -105,11 +107,11 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 
 	t.Run("an outage keeps the rules", func(t *testing.T) {
 		file := "user_id,item_type,item_id,liked_at\nann,post,ahead," + time.Now().Add(2*time.Hour).Format(time.RFC3339) + "\n"
-		rows, err := importer.OpenReader(strings.NewReader(file), importer.ReaderConfig{Types: likes.DefaultItemTypes(), Text: tier.Codec.Text})
+		rows, err := importer.OpenReader(strings.NewReader(file), importer.ReaderConfig{Types: likes.DefaultItemTypes(), Text: assembly.Codec.Text})
 		require.NoError(t, err)
-		work, err := importer.NewImport(rows, tier.Writer().Apply, importer.DefaultConfig())
+		work, err := importer.NewImport(rows, assembly.Writer().Apply, importer.DefaultConfig())
 		require.NoError(t, err)
-		work.SetKeysWith(tier.Codec)
+		work.SetKeysWith(assembly.Codec)
 		_, err = work.Run(ctx)
 		require.NoError(t, err)
 		const count = "/v1/count?item_type=post&item_id=ahead"
@@ -118,8 +120,8 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 		pg.Kill(t)
 		ann.until("202 {", "DELETE", "/v1/like", post("ahead"))
 		pg.Start(t)
-		require.Eventually(t, func() bool { return tier.Barrier(ctx) == nil }, time.Minute, 50*time.Millisecond)
-		left, err := tier.Store.Likers(ctx, likes.Likes, likes.Item{Type: 1, ID: likes.ItemID(ann.key(ids.Items, "ahead"))}, 0, 1)
+		require.Eventually(t, func() bool { return assembly.Barrier(ctx) == nil }, time.Minute, 50*time.Millisecond)
+		left, err := assembly.Store.Likers(ctx, likes.Likes, likes.Item{Type: 1, ID: likes.ItemID(ann.key(ids.Items, "ahead"))}, 0, 1)
 		require.NoError(t, err)
 		require.Empty(t, left, "a spooled unlike beats a row dated in the future")
 	})

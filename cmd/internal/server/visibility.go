@@ -33,7 +33,7 @@ func (s *Server) openAuthorizer(ctx context.Context, c config.Authorizer) (*visi
 // openVisibility creates the Guard that decides who may see an item. The Guard asks the external authorizer if there is
 // one, and reads the store otherwise.
 func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
-	cfg, t := s.Tier.Config, s.Tier
+	cfg, a := s.Assembly.Config, s.Assembly
 	s.followJournal(ctx)
 	guardConfig := visibility.Config{
 		Registered: cfg.Items.Registered,
@@ -54,25 +54,25 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 	}
 
 	// t.Catalog reads the same databases, but its wrappers hide their other abilities.
-	databases := t.Stores.All
+	databases := a.Stores.All
 	guardConfig.Source = databases
 	guardConfig.Relations = databases
 	guardConfig.Rows = databases
-	guardConfig.Do = t.Guarded
-	guardConfig.Journal = t.Journal
-	guardConfig.Records = t.Records()
-	guardConfig.Sharing = t.Sharing()
-	if len(t.Postgres) > 0 {
-		guardConfig.Blocking = t.Postgres[0].Blocking
+	guardConfig.Do = a.Guarded
+	guardConfig.Journal = a.Journal
+	guardConfig.Records = a.Records()
+	guardConfig.Sharing = a.Sharing()
+	if len(a.Postgres) > 0 {
+		guardConfig.Blocking = a.Postgres[0].Blocking
 	}
-	guardConfig.Home = t.Stores.HomeOf
-	guardConfig.Standby = t.Standby
-	guardConfig.StandbyDo = t.StandbyGuarded
-	guardConfig.StandbyComplete = t.StandbyComplete
+	guardConfig.Home = a.Stores.HomeOf
+	guardConfig.Standby = a.Standby
+	guardConfig.StandbyDo = a.StandbyGuarded
+	guardConfig.StandbyComplete = a.StandbyComplete
 
 	g, err := visibility.New(guardConfig)
-	if err == nil && t.Guarded != nil { // this tier keeps serving while its database is down
-		t.UseGuard(g)
+	if err == nil && a.Guarded != nil { // this tier keeps serving while its database is down
+		a.UseGuard(g)
 		s.Opened.Go(ctx, "look for restrictions", g.Watch)
 	}
 	return g, err
@@ -81,10 +81,10 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 // followJournal starts to poll the journal of changes, to keep the caches of visibility data and text ids current.
 // The polling stops when s is closed.
 func (s *stack) followJournal(ctx context.Context) {
-	follower, readers := s.Tier.Journal, s.Tier.Journals()
-	if s.Tier.Stores.Answered() {
+	follower, readers := s.Assembly.Journal, s.Assembly.Journals()
+	if s.Assembly.Stores.Answered() {
 		follower.PollAll(ctx, readers) // the first poll clears the caches, so do it before requests fill them
 	}
-	maxAge := min(s.Tier.Config.Visibility.Cache, s.cfg.Near.Fresh)
+	maxAge := min(s.Assembly.Config.Visibility.Cache, s.cfg.Near.Fresh)
 	s.Opened.Go(ctx, "journal", func(ctx context.Context) { follower.FollowAll(ctx, readers, maxAge, s.log) })
 }

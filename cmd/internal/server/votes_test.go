@@ -36,19 +36,19 @@ func TestABackupOfTier4KeepsOneVoteOfASwitch(t *testing.T) {
 		"up": map[string]any{"id": 10, "kind": "set", "group": "vote"}, "down": map[string]any{"id": 11, "kind": "set", "group": "vote"},
 	}}
 	ctx, s := t.Context(), serveText(t, "4", settings)[0]
-	tier := s.tier()
+	assembly := s.assembly()
 	vote := func(user, item, counter string) {
 		caller{t, s, user}.write("POST", "/v1/like", post(item, `"counter":"`+counter+`"`))
 	}
 	vote("ann", "both", "up")
 	vote("ann", "neither", "down")
-	source := tier.BackupSource(ctx, false)
+	source := assembly.BackupSource(ctx, false)
 	source.Registers = tornRegisters{source.Registers, likes.ConfiguredCounter(10, false), func() {
 		vote("ann", "both", "down")
 		vote("ann", "neither", "up")
 		vote("gone", "neither", "up")
-		eraseUser(t, tier.Erasures, likes.UserID(caller{t, s, ""}.key(ids.Users, "gone")))
-		require.NoError(t, tier.Barrier(ctx))
+		eraseUser(t, assembly.Erasures, likes.UserID(caller{t, s, ""}.key(ids.Users, "gone")))
+		require.NoError(t, assembly.Barrier(ctx))
 	}}
 	var file bytes.Buffer
 	require.NoError(t, source.Write(ctx, &file))
@@ -56,7 +56,7 @@ func TestABackupOfTier4KeepsOneVoteOfASwitch(t *testing.T) {
 	sum, err := backup.Check(bytes.NewReader(file.Bytes()), new(backup.Progress))
 	require.NoError(t, err)
 	data := t.TempDir()
-	empty, err := service.OpenTier(ctx, byFolder(data), service.Options{Create: true, Restore: true, KeepBacklog: true})
+	empty, err := service.Assemble(ctx, byFolder(data), service.Options{Create: true, Restore: true, KeepBacklog: true})
 	require.NoError(t, err)
 	target, err := empty.RestoreTarget(ctx)
 	require.NoError(t, err)

@@ -47,7 +47,7 @@ func TestLikesOfInvisibleItemsCanBeWithdrawn(t *testing.T) {
 			for _, item := range items {
 				backend.until(`{"likes":1,"saves":0}`, "GET", "/v1/count?counter_types=likes,saves&item_type=post&item_id="+item, "")
 			}
-			keys, err := backend.s.tier().Codec.Keys(t.Context(), []ids.Name{{Kind: ids.Items, Text: "unregistered"}}, ids.Fresh)
+			keys, err := backend.s.assembly().Codec.Keys(t.Context(), []ids.Name{{Kind: ids.Items, Text: "unregistered"}}, ids.Fresh)
 			require.NoError(t, err)
 			require.Equal(t, []int64{0}, keys)
 		})
@@ -59,11 +59,11 @@ func TestWritesFollowMerges(t *testing.T) {
 		t.Run(setup, func(t *testing.T) {
 			t.Parallel()
 			w := writers{caller{t, serveText(t, setup, nil)[0], "backend"}}
-			ctx, tier := t.Context(), w.s.tier()
+			ctx, assembly := t.Context(), w.s.assembly()
 			w.load("ann,old,likes,2024-01-01", "bob,new,likes,2024-01-01", "guest,a,likes,2024-01-01")
 			t.Run("an unlike", func(t *testing.T) {
 				ann := w.as("ann")
-				_, err := tier.ItemMerges().Records.Recorder.PutItemMerge(ctx, w.item("old"), w.item("new"), false)
+				_, err := assembly.ItemMerges().Records.Recorder.PutItemMerge(ctx, w.item("old"), w.item("new"), false)
 				require.NoError(t, err)
 				w.write("DELETE", "/v1/items", post("old"))
 				during := w.as("eve").call("DELETE", "/v1/like", post("old"))
@@ -83,7 +83,7 @@ func TestWritesFollowMerges(t *testing.T) {
 					w.write("POST", "/v1/view", post(from))
 					w.mergeItems(from, into)
 					if i > 0 { // as an earlier release restored it
-						_, _, err := tier.Catalog.PutItem(ctx, store.ItemChange{Item: w.item(from), State: visibility.Live})
+						_, _, err := assembly.Catalog.PutItem(ctx, store.ItemChange{Item: w.item(from), State: visibility.Live})
 						require.NoError(t, err)
 					} else {
 						w.write("PUT", "/v1/items", post(from, `"state":"live"`))
@@ -111,7 +111,7 @@ func TestWritesFollowMerges(t *testing.T) {
 				w.as("eve").until("404 ", "POST", "/v1/like", post("c"))
 				require.Contains(t, w.as("guest").call("POST", "/v1/like", post("c")), "403 ")
 
-				eraseUser(t, tier.Erasures, w.userID("bob"))
+				eraseUser(t, assembly.Erasures, w.userID("bob"))
 				require.Contains(t, w.call("POST", "/v1/blocks:batch", blocks), `"erased":[0,1]`)
 			})
 		})

@@ -44,49 +44,49 @@ func has(v any, method string) bool {
 	return v != nil && reflect.ValueOf(v).MethodByName(method).IsValid()
 }
 
-func abilitiesOf(t *Tier) []ability {
+func abilitiesOf(a *Assembly) []ability {
 	const all, none = "12345", ""
-	db := t.Stores.Databases[0]
-	rows := t.Tables()[0]
-	ledger := t.Ledgers.Databases[0]
-	edges := t.Stores.Registers
+	db := a.Stores.Databases[0]
+	rows := a.Tables()[0]
+	ledger := a.Ledgers.Databases[0]
+	edges := a.Stores.Registers
 	return []ability{
-		{"the service reads whole pages", is[likes.PageReader](t.Service), all, all},
-		{"the service reads a feed with one statement", has(t.Service, "Feed"), "1", "1"},
-		{"the service takes preloaded counts", is[preload.Counts](t.Service), "2345", "2345"},
-		{"the service reads counts from records", has(t.Service, "CountsFrom"), "2345", "2345"},
-		{"the service checks the rate limit beside its reads", has(t.Service, "ChecksAdmission"), "345", "345"},
+		{"the service reads whole pages", is[likes.PageReader](a.Service), all, all},
+		{"the service reads a feed with one statement", has(a.Service, "Feed"), "1", "1"},
+		{"the service takes preloaded counts", is[preload.Counts](a.Service), "2345", "2345"},
+		{"the service reads counts from records", has(a.Service, "CountsFrom"), "2345", "2345"},
+		{"the service checks the rate limit beside its reads", has(a.Service, "ChecksAdmission"), "345", "345"},
 
-		{"the catalog takes batches", is[store.CatalogWriter](t.GuardedCatalog()), all, all},
-		{"the catalog adds an item with its text id", has(t.GuardedCatalog(), "AddItem"), none, "1234"},
-		{"the catalog lists restricted items", is[visibility.Lister](t.Stores.All), none, all},
-		{"the catalog gives a copier each database's changes", has(t.Region().CatalogTables(), "ChangePages"), all, all},
+		{"the catalog takes batches", is[store.CatalogWriter](a.GuardedCatalog()), all, all},
+		{"the catalog adds an item with its text id", has(a.GuardedCatalog(), "AddItem"), none, "1234"},
+		{"the catalog lists restricted items", is[visibility.Lister](a.Stores.All), none, all},
+		{"the catalog gives a copier each database's changes", has(a.Region().CatalogTables(), "ChangePages"), all, all},
 
-		{"the store reads pages by item", is[store.PageReader](t.Store), "123", "123"},
-		{"the store keeps pages in memory", has(t.Store, "PagesInMemory"), "123", none},
-		{"the store reads several counters at once", is[store.MixedReader](t.Store), "123", "123"},
-		{"the store overlaps slow reads", coalesce.SparesOf(t.Store) != coalesce.Spares{}, none, "123"},
+		{"the store reads pages by item", is[store.PageReader](a.Store), "123", "123"},
+		{"the store keeps pages in memory", has(a.Store, "PagesInMemory"), "123", none},
+		{"the store reads several counters at once", is[store.MixedReader](a.Store), "123", "123"},
+		{"the store overlaps slow reads", coalesce.SparesOf(a.Store) != coalesce.Spares{}, none, "123"},
 
-		{"the auditor reads counts", has(t.Auditor, "Counts"), all, all},
-		{"the auditor compares busy counters", has(t.Auditor, "AuditBusy"), "45", "45"},
-		{"the auditor makes a second pass", has(t.Auditor, "InSecondPass"), "45", "45"},
-		{"the auditor finds edges without a count", has(t.Auditor, "AuditUncounted"), "45", "45"},
+		{"the auditor reads counts", has(a.Auditor, "Counts"), all, all},
+		{"the auditor compares busy counters", has(a.Auditor, "AuditBusy"), "45", "45"},
+		{"the auditor makes a second pass", has(a.Auditor, "InSecondPass"), "45", "45"},
+		{"the auditor finds edges without a count", has(a.Auditor, "AuditUncounted"), "45", "45"},
 		{"the ledger finds leftovers in the edge store", has(ledger, "FindLeftovers"), "45", "45"},
 		{"the ledger reads only stored edges", has(ledger, "StoredEdges"), "45", "45"},
 
 		// Package tiers checks the abilities of these two types.
 		{"the database has every ability of SQLite", is[*sqlite.Store](db), all, none},
 		{"the database has every ability of Postgres", is[*postgres.Store](db), none, all},
-		{"the database preloads pages", t.Sources() != nil, none, all},
-		{"the database overlaps slow preloads", t.Sources() != nil && is[coalesce.SpareSource](t.Sources()[0].Primary), none, all},
-		{"the change feed sees failovers", is[store.SlotMaps](t.NewFeed().Databases[0]), none, all},
+		{"the database preloads pages", a.Sources() != nil, none, all},
+		{"the database overlaps slow preloads", a.Sources() != nil && is[coalesce.SpareSource](a.Sources()[0].Primary), none, all},
+		{"the change feed sees failovers", is[store.SlotMaps](a.NewFeed().Databases[0]), none, all},
 		{"the tables can be spread", is[tables.LayoutStore](rows), none, all},
 		{"the tables keep recent keys", is[tables.Recent](rows), none, all},
 		{"the tables sample their keys", has(rows, "SampleKeys"), none, all},
 		{"the tables bound their changes", has(rows, "NewestChange"), none, all},
 
-		{"the log probes each broker", is[store.Brokers](t.Stores.Log), "345", "345"},
-		{"the log names a partition's leader", has(t.Stores.Log, "Leader"), "345", "345"},
+		{"the log probes each broker", is[store.Brokers](a.Stores.Log), "345", "345"},
+		{"the log names a partition's leader", has(a.Stores.Log, "Leader"), "345", "345"},
 
 		{"the edge store reads a user's edges", is[store.UserEdges](edges), "45", "45"},
 		{"the edge store lists likers by time", is[listing.ByTime](edges), "45", "45"},
@@ -98,7 +98,7 @@ func TestAbilitiesOfEachTier(t *testing.T) {
 	for _, engine := range []tiers.Engine{tiers.SQLite, tiers.Postgres} {
 		for tier := 1; tier <= tiers.Built; tier++ {
 			t.Run(fmt.Sprint(engine, "/", tier), func(t *testing.T) {
-				opened, err := OpenTier(t.Context(), configOn(t, engine, tier), Options{Serve: true, Register: true, Log: slog.New(slog.DiscardHandler)})
+				opened, err := Assemble(t.Context(), configOn(t, engine, tier), Options{Serve: true, Register: true, Log: slog.New(slog.DiscardHandler)})
 				require.NoError(t, err)
 				t.Cleanup(func() { require.NoError(t, opened.Close(context.Background())) })
 				for _, a := range abilitiesOf(opened) {

@@ -21,14 +21,14 @@ func TestOpenExisting_SaysOfADatabaseThatIsAwayWhatItMeansAndWhatToRun(t *testin
 	cfg := config.Default()
 	cfg.Postgres.DSN = config.Secret("postgres://likectl:hush@" + away + "/likectl")
 	cfg.Postgres.StatementTimeout = time.Second
-	_, err = OpenTier(t.Context(), cfg, Options{})
+	_, err = Assemble(t.Context(), cfg, Options{})
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 	require.ErrorContains(t, err, away)
 	require.ErrorContains(t, err, "no like is lost, and nothing was changed")
 	require.ErrorContains(t, err, "`likectl doctor --dsn DSN`")
 	require.ErrorContains(t, err, "postgres.dsn and the password")
 	several := cfg
-	several.Postgres.Clusters = []config.Cluster{{DSN: cfg.Postgres.DSN}}
+	several.Postgres.Clusters = []config.Database{{DSN: cfg.Postgres.DSN}}
 	require.ErrorContains(t, Unreached(several, err), "postgres.clusters and the password")
 	require.NotContains(t, err.Error(), "hush")
 

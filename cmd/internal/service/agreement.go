@@ -44,11 +44,11 @@ func digestOf(rules stored.Rules) string {
 }
 
 // RulesDigest returns [migrate.Member.Rules] for an instance that serves this tier.
-func (t *Tier) RulesDigest() string {
-	if !t.Config.Has(config.RoleAPI) {
+func (a *Assembly) RulesDigest() string {
+	if !a.Config.Has(config.RoleAPI) {
 		return noRules
 	}
-	return digestOf(t.Config.Rules())
+	return digestOf(a.Config.Rules())
 }
 
 // runningRules returns the distinct digests of the running API servers. It returns none if an instance does not report its
@@ -71,22 +71,22 @@ func runningRules(ctx context.Context, registry migrate.Registry) (digests []str
 }
 
 // RestoreRules records an API server's rules again if another server has replaced them, and all running ones agree.
-func (t *Tier) RestoreRules(ctx context.Context) error {
-	if t.onSQLite() || !t.local.setsRules.Load() {
+func (a *Assembly) RestoreRules(ctx context.Context) error {
+	if a.onSQLite() || !a.local.setsRules.Load() {
 		return nil
 	}
-	db := t.Tables()[0]
-	own := t.RulesDigest()
+	db := a.Tables()[0]
+	own := a.RulesDigest()
 	writer, err := db.Note(ctx, rulesWriterNote)
 	if err != nil || writer == own {
 		return err
 	}
-	running, err := runningRules(ctx, t.shared)
+	running, err := runningRules(ctx, a.shared)
 	if err != nil || !slices.Equal(running, []string{own}) {
 		return err
 	}
 	var changed []string
-	rules := t.Config.Rules()
+	rules := a.Config.Rules()
 	err = stored.Replace(ctx, db, func(p *stored.Profile) {
 		changed = p.Rules().Differences(rules)
 		p.SetRules(rules)
@@ -95,32 +95,32 @@ func (t *Tier) RestoreRules(ctx context.Context) error {
 		return err
 	}
 	if len(changed) > 0 {
-		t.log.Warn("recorded the rules again, since all running API servers have them", "keys", changed)
+		a.log.Warn("recorded the rules again, since all running API servers have them", "keys", changed)
 	}
 	return db.SetNote(ctx, rulesWriterNote, own)
 }
 
 // checkAgreement returns errRulesDiffer if the API servers are known to differ from each other, from the store, or from
 // the exclusive groups of this process.
-func (t *Tier) checkAgreement(ctx context.Context) error {
-	if t.onSQLite() {
+func (a *Assembly) checkAgreement(ctx context.Context) error {
+	if a.onSQLite() {
 		return nil
 	}
-	running, err := runningRules(ctx, t.shared)
+	running, err := runningRules(ctx, a.shared)
 	if err != nil || len(running) == 0 {
 		return err
 	}
-	writer, err := t.Tables()[0].Note(ctx, rulesWriterNote)
+	writer, err := a.Tables()[0].Note(ctx, rulesWriterNote)
 	if err != nil {
 		return err
 	}
-	rec, err := readRecorded(ctx, t.Tables()[0])
+	rec, err := readRecorded(ctx, a.Tables()[0])
 	if err != nil {
 		return err
 	}
 	isRecorded := running[0] == writer || running[0] == digestOf(rec.Rules())
 	// A long command may have read the rules of a canary that has left since.
-	isCurrent := t.isAPIServer() || maps.Equal(groupsOf(t.Config), groupsOf(rec.forCommand(t.Config)))
+	isCurrent := a.isAPIServer() || maps.Equal(groupsOf(a.Config), groupsOf(rec.forCommand(a.Config)))
 	if len(running) > 1 || !isRecorded || !isCurrent {
 		return errRulesDiffer
 	}
@@ -134,8 +134,8 @@ func groupsOf(cfg config.Config) map[likes.Counter]string {
 }
 
 // checkMergeRules refuses a merge that might drop reactions by rules that the servers do not have.
-func (t *Tier) checkMergeRules(ctx context.Context) error {
-	err := t.checkAgreement(ctx)
+func (a *Assembly) checkMergeRules(ctx context.Context) error {
+	err := a.checkAgreement(ctx)
 	if errors.Is(err, errRulesDiffer) {
 		return usageerr.Errorf("%v; nothing was merged; %s", err, rulesDifferAdvice)
 	}
@@ -144,16 +144,16 @@ func (t *Tier) checkMergeRules(ctx context.Context) error {
 
 // agreedClears clears conflicting votes only while the rules are agreed.
 type agreedClears struct {
-	t       *Tier
-	next    func(context.Context, []likes.Mutation) []likes.Result
-	checked atomic.Pointer[time.Time]
+	assembly *Assembly
+	next     func(context.Context, []likes.Mutation) []likes.Result
+	checked  atomic.Pointer[time.Time]
 }
 
 func (a *agreedClears) apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	if last := a.checked.Load(); last != nil && time.Since(*last) < time.Second { // each vote is a call
 		return a.next(ctx, ms)
 	}
-	err := a.t.checkAgreement(ctx)
+	err := a.assembly.checkAgreement(ctx)
 	if errors.Is(err, errRulesDiffer) {
 		err = fmt.Errorf("%w; the remaining votes are kept; %s", err, rulesDifferAdvice)
 	}

@@ -8,18 +8,18 @@ import (
 	"likectl/pkg/store/cassandra"
 )
 
-func (t *Tier) openCassandra(ctx context.Context) error {
-	c, err := t.Config.CassandraStore()
+func (a *Assembly) openCassandra(ctx context.Context) error {
+	c, err := a.Config.CassandraStore()
 	if err != nil {
 		return usageerr.Mark(err)
 	}
-	c.SchemaUp, c.Logger = backends.SchemaUp(t.Config), t.log
+	c.SchemaUp, c.Logger = backends.SchemaUp(a.Config), a.log
 	edges, err := cassandra.Open(ctx, c)
 	if err != nil {
 		return usageerr.Mark(err)
 	}
-	t.opened.Push("cassandra", func(ctx context.Context) error { return backends.CloseWithin(ctx, edges.Close) })
-	t.Stores.Registers, t.Stores.RegistersFound = edges, edges.Connected()
-	t.Backend += ", " + edges.String()
+	a.opened.Push("cassandra", func(ctx context.Context) error { return backends.CloseWithin(ctx, edges.Close) })
+	a.Stores.Registers, a.Stores.RegistersFound = edges, edges.Connected()
+	a.Backend += ", " + edges.String()
 	return nil
 }

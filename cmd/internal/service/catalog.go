@@ -18,32 +18,32 @@ import (
 
 // WriteCatalog implements [store.CatalogWriter]. At tier 5 it writes to the
 // home region.
-func (t *Tier) WriteCatalog(ctx context.Context, b store.CatalogBatch) (result store.CatalogResult, err error) {
-	err = t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, w store.CatalogWriter) (err error) {
+func (a *Assembly) WriteCatalog(ctx context.Context, b store.CatalogBatch) (result store.CatalogResult, err error) {
+	err = a.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, w store.CatalogWriter) (err error) {
 		result, err = merges.WriteCatalog(ctx, w, b)
 		return err
 	})
 	return result, err
 }
 
-func (t *Tier) changeCatalog(ctx context.Context, change func(context.Context, itemmerge.Stores, store.CatalogWriter) error) error {
+func (a *Assembly) changeCatalog(ctx context.Context, change func(context.Context, itemmerge.Stores, store.CatalogWriter) error) error {
 	write := func(ctx context.Context, s *tier5.Stores) error {
 		records := &itemmerge.Records{Recorder: s.Databases[0], Databases: tables.Map(s.Databases, sqlstore.Database.Tables)}
 		return change(ctx, itemmerge.Stores{Catalog: s.All, Records: records}, s.All)
 	}
-	if t.Stores.Regions == nil {
-		return write(ctx, t.Region())
+	if a.Stores.Regions == nil {
+		return write(ctx, a.Region())
 	}
-	return t.Stores.Regions.ChangeCatalog(ctx, write)
+	return a.Stores.Regions.ChangeCatalog(ctx, write)
 }
 
 // CatalogPage returns the items, blocks or follows that follow a key, or the first ones for nil.
-func (t *Tier) CatalogPage(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error) {
+func (a *Assembly) CatalogPage(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error) {
 	switch named := tables.Named(table); named {
 	case tables.Items:
-		return t.Stores.SpreadRows().Scan(ctx, named, after, likes.MaxPage)
+		return a.Stores.SpreadRows().Scan(ctx, named, after, likes.MaxPage)
 	case tables.Blocks, tables.ItemBlocks, tables.Follows, tables.ItemTopics:
-		return t.Tables()[0].Scan(ctx, named, after, likes.MaxPage)
+		return a.Tables()[0].Scan(ctx, named, after, likes.MaxPage)
 	default:
 		return nil, likes.Errorf(likes.ErrInvalid, "%q is not a table of items, blocks or follows", table)
 	}
@@ -51,10 +51,10 @@ func (t *Tier) CatalogPage(ctx context.Context, table string, after *tables.Row)
 
 // GuardedCatalog returns the catalog behind the database's circuit breaker. While the database is down, visibility checks use
 // the replica, if there is one.
-func (t *Tier) GuardedCatalog() store.Catalog {
-	c := catalog{t.Catalog, t, t}
-	if t.dictionary != nil && t.Stores.Regions == nil && len(t.Postgres) == 1 {
-		return addingCatalog{c, t.shared}
+func (a *Assembly) GuardedCatalog() store.Catalog {
+	c := catalog{a.Catalog, a, a}
+	if a.dictionary != nil && a.Stores.Regions == nil && len(a.Postgres) == 1 {
+		return addingCatalog{c, a.shared}
 	}
 	return c
 }
@@ -67,10 +67,10 @@ type addingCatalog struct {
 
 // AddItem stores an item if its text id is new. It returns the key that it has tried, or 0.
 func (c addingCatalog) AddItem(ctx context.Context, text string, change store.ItemChange) (key likes.ItemID, added bool, err error) {
-	err = c.t.dictionary.CreateWith(ctx, ids.Name{Kind: ids.Items, Text: c.t.Codec.Normalize(text)}, func(name ids.Entry) (named bool, err error) {
+	err = c.assembly.dictionary.CreateWith(ctx, ids.Name{Kind: ids.Items, Text: c.assembly.Codec.Normalize(text)}, func(name ids.Entry) (named bool, err error) {
 		key = likes.ItemID(name.Key)
 		change.Item.ID = key
-		err = c.t.guarded(ctx, func(ctx context.Context) (err error) { added, named, err = c.db.AddItem(ctx, name, change); return err })
+		err = c.assembly.guarded(ctx, func(ctx context.Context) (err error) { added, named, err = c.db.AddItem(ctx, name, change); return err })
 		return named, err
 	})
 	return key, added, err
@@ -79,11 +79,11 @@ func (c addingCatalog) AddItem(ctx context.Context, text string, change store.It
 type catalog struct {
 	store.Catalog
 	store.CatalogWriter // the API's batch routes write through this
-	t                   *Tier
+	assembly            *Assembly
 }
 
 func (c catalog) PutItem(ctx context.Context, change store.ItemChange) (now visibility.Item, changed bool, err error) {
-	err = c.t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, _ store.CatalogWriter) (err error) {
+	err = c.assembly.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, _ store.CatalogWriter) (err error) {
 		now, changed, err = merges.PutItem(ctx, change)
 		return err
 	})
@@ -100,14 +100,14 @@ func (c catalog) Blocked(ctx context.Context, viewer likes.UserID, users []likes
 
 // ask puts a question about a viewer to the primary, and then to its replica. The question fills in the items' facts.
 func (c catalog) ask(ctx context.Context, viewer likes.UserID, items []likes.Item, facts []visibility.Facts, question func(context.Context, tiers.Visibility) error) error {
-	err := c.t.guarded(ctx, func(ctx context.Context) error { return question(ctx, c.Catalog) })
-	if c.t.Standby == nil || !errors.Is(err, likes.ErrUnavailable) {
+	err := c.assembly.guarded(ctx, func(ctx context.Context) error { return question(ctx, c.Catalog) })
+	if c.assembly.Standby == nil || !errors.Is(err, likes.ErrUnavailable) {
 		return err
 	}
-	complete := c.t.StandbyComplete()
-	err = c.t.StandbyGuarded(ctx, func(ctx context.Context) error { return question(ctx, c.t.Standby) })
+	complete := c.assembly.StandbyComplete()
+	err = c.assembly.StandbyGuarded(ctx, func(ctx context.Context) error { return question(ctx, c.assembly.Standby) })
 	if err != nil {
 		return err
 	}
-	return visibility.CheckStandby(c.t.Journal, complete, viewer, items, facts)
+	return visibility.CheckStandby(c.assembly.Journal, complete, viewer, items, facts)
 }

@@ -25,7 +25,7 @@ func (emptyReplica) Blocked(context.Context, likes.UserID, []likes.UserID, []boo
 
 func TestListsDistrustAReplicaThatMayLackAChange(t *testing.T) {
 	complete := time.Now()
-	tier := service.Tier{Journal: journal.New(), Tier: &tiers.Tier{
+	tier := service.Assembly{Journal: journal.New(), Tier: &tiers.Tier{
 		Guarded:         func(context.Context, func(context.Context) error) error { return likes.ErrUnavailable },
 		Standby:         emptyReplica{},
 		StandbyGuarded:  func(ctx context.Context, read func(context.Context) error) error { return read(ctx) },

@@ -22,22 +22,22 @@ func RecordsChanges(cfg config.Config) bool { return cfg.Changes.Enabled || Rank
 func Ranks(cfg config.Config) bool { return cfg.Top.Enabled || cfg.Demo }
 
 // NewFeed returns the tier's change feed, whether or not it is enabled.
-func (t *Tier) NewFeed() *changes.Feed {
+func (a *Assembly) NewFeed() *changes.Feed {
 	f := &changes.Feed{
-		Registers: t.feedHasRegisters, Instance: "command " + InstanceName(t.Config), Alone: t.onSQLite(), Log: t.log,
-		Edges: followedEdges{t.Store, t}, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: t.Catalog, IDs: t.Codec, Types: t.Types(),
+		Registers: a.feedHasRegisters, Instance: "command " + InstanceName(a.Config), Alone: a.onSQLite(), Log: a.log,
+		Edges: followedEdges{a.Store, a}, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: a.Catalog, IDs: a.Codec, Types: a.Types(),
 	}
-	if t.onSQLite() {
-		f.EndFile = filepath.Join(t.Config.Data, "feed-end.json")
+	if a.onSQLite() {
+		f.EndFile = filepath.Join(a.Config.Data, "feed-end.json")
 	} else {
-		f.WitnessFile = filepath.Join(t.Config.Data, "feed-end.postgres.json")
+		f.WitnessFile = filepath.Join(a.Config.Data, "feed-end.postgres.json")
 	}
-	for _, c := range APICounters(t.Config) {
+	for _, c := range APICounters(a.Config) {
 		if c.StartingTotals != 0 {
 			f.StartingTotals[c.Counter] = c.StartingTotals
 		}
 	}
-	for _, db := range t.Stores.Databases {
+	for _, db := range a.Stores.Databases {
 		f.Databases = append(f.Databases, db)
 	}
 	return f
@@ -45,26 +45,26 @@ func (t *Tier) NewFeed() *changes.Feed {
 
 // feedHasRegisters reports whether the change feed follows the edges of tier 4, rather than the edges in the SQL tables.
 // During a migration, the feed follows the source tier until that tier is closed.
-func (t *Tier) feedHasRegisters() bool {
-	if r := t.Migration(); r.BothOpen() {
+func (a *Assembly) feedHasRegisters() bool {
+	if r := a.Migration(); r.BothOpen() {
 		return r.Side(migrate.Source).Needs().Registers
 	}
-	return t.Side.Needs().Registers
+	return a.Side.Needs().Registers
 }
 
 // followedEdges reads counts from the tier that the feed follows. The other tier of a migration may not have applied a
 // change yet, and no entry tells the feed's readers when it does.
 type followedEdges struct {
 	store.Edges
-	t *Tier
+	assembly *Assembly
 }
 
 func (e followedEdges) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
-	switch registers, striped := e.t.feedHasRegisters(), e.t.local.striped.Load(); {
-	case registers == e.t.Side.Needs().Registers:
+	switch registers, striped := e.assembly.feedHasRegisters(), e.assembly.local.striped.Load(); {
+	case registers == e.assembly.Side.Needs().Registers:
 		return e.Edges.Counts(ctx, c, items, out)
 	case !registers:
-		return e.t.Stores.All.Counts(ctx, c, items, out)
+		return e.assembly.Stores.All.Counts(ctx, c, items, out)
 	case striped != nil:
 		return striped.Store.Counts(ctx, c, items, out)
 	default:
@@ -73,36 +73,36 @@ func (e followedEdges) Counts(ctx context.Context, c likes.Counter, items []like
 }
 
 // NewLists returns the top lists and the history that follow a feed of this tier.
-func (t *Tier) NewLists(f *changes.Feed) *top.Lists {
-	lists := top.New(f, t.TopStores)
-	lists.Scores, lists.Owners = httpapi.ScoresOf(APICounters(t.Config)), t.Stores.All
-	lists.Registered = t.Config.Items.Registered && t.Config.Visibility.Authorizer.URL == ""
+func (a *Assembly) NewLists(f *changes.Feed) *top.Lists {
+	lists := top.New(f, a.TopStores)
+	lists.Scores, lists.Owners = httpapi.ScoresOf(APICounters(a.Config)), a.Stores.All
+	lists.Registered = a.Config.Items.Registered && a.Config.Visibility.Authorizer.URL == ""
 	return lists
 }
 
 // TopStores returns the stores that the top lists are filled from.
-func (t *Tier) TopStores(ctx context.Context) (stores top.Stores, err error) {
-	if t.feedHasRegisters() != t.Side.Needs().Registers {
+func (a *Assembly) TopStores(ctx context.Context) (stores top.Stores, err error) {
+	if a.feedHasRegisters() != a.Side.Needs().Registers {
 		return stores, errors.New("the top lists are filled when the migration has finished")
 	}
-	if stores.Slots, err = t.settledSlots(ctx); err != nil || t.Flush == nil {
+	if stores.Slots, err = a.settledSlots(ctx); err != nil || a.Flush == nil {
 		return stores, err
 	}
-	stores.Registers = t.Stores.Registers
-	for _, db := range t.Stores.Databases {
+	stores.Registers = a.Stores.Registers
+	for _, db := range a.Stores.Databases {
 		stores.Ledgers = append(stores.Ledgers, db)
 	}
-	_, err = t.Flush(ctx)
+	_, err = a.Flush(ctx)
 	return stores, err
 }
 
 // SelectChanges returns a page of the feed, with only the selected changes.
-func (t *Tier) SelectChanges(ctx context.Context, cursor string, only changes.Selection) (page changes.Page, err error) {
-	filter, err := only.Parse(t.Types().Counters, t.Config.Counters.Recorded().Groups())
+func (a *Assembly) SelectChanges(ctx context.Context, cursor string, only changes.Selection) (page changes.Page, err error) {
+	filter, err := only.Parse(a.Types().Counters, a.Config.Counters.Recorded().Groups())
 	if err != nil {
 		return page, err
 	}
-	f := t.NewFeed()
+	f := a.NewFeed()
 	if on, err := f.Databases[0].Recording(ctx); err != nil {
 		return page, err
 	} else if !on {
@@ -114,21 +114,21 @@ func (t *Tier) SelectChanges(ctx context.Context, cursor string, only changes.Se
 	return page, err
 }
 
-// ReadChanges is [Tier.ChangesPage] for a command. It first brings the feed up to date, in case no server is running.
-func (t *Tier) ReadChanges(ctx context.Context, cursor string) (changes.Page, error) {
-	return t.settleAndSelect(ctx, cursor, changes.Selection{})
+// ReadChanges is [Assembly.ChangesPage] for a command. It first brings the feed up to date, in case no server is running.
+func (a *Assembly) ReadChanges(ctx context.Context, cursor string) (changes.Page, error) {
+	return a.settleAndSelect(ctx, cursor, changes.Selection{})
 }
 
-func (t *Tier) settleAndSelect(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error) {
-	if err := t.NewFeed().Settle(ctx); err != nil {
+func (a *Assembly) settleAndSelect(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error) {
+	if err := a.NewFeed().Settle(ctx); err != nil {
 		return changes.Page{}, err
 	}
-	return t.SelectChanges(ctx, cursor, only)
+	return a.SelectChanges(ctx, cursor, only)
 }
 
 // RunFeed is [changes.Feed.Run]. Meanwhile, receipts wait for the feed's jobs instead of competing with them.
-func (t *Tier) RunFeed(ctx context.Context, f *changes.Feed, hooks []changes.Webhook) {
-	t.local.feeds.Add(1)
-	defer t.local.feeds.Add(-1)
+func (a *Assembly) RunFeed(ctx context.Context, f *changes.Feed, hooks []changes.Webhook) {
+	a.local.feeds.Add(1)
+	defer a.local.feeds.Add(-1)
 	f.Run(ctx, hooks)
 }

@@ -20,14 +20,14 @@ func TestTheFeedReadsTheCountsOfTheTierThatItFollows(t *testing.T) {
 		ctx := t.Context()
 		cfg, err := config.Load("", map[string]any{"data": t.TempDir(), "tier": from, "embedded": true, "kafka.partitions": 2, "kafka.stripes": 2, "kafka.timeout": "30s"})
 		require.NoError(t, err)
-		started := func(tier *Tier, err error) *Tier {
+		started := func(assembly *Assembly, err error) *Assembly {
 			require.NoError(t, err)
-			t.Cleanup(func() { require.NoError(t, tier.Close(context.WithoutCancel(ctx))) })
-			_, err = tier.StartProbes(ctx, tier.log)
+			t.Cleanup(func() { require.NoError(t, assembly.Close(context.WithoutCancel(ctx))) })
+			_, err = assembly.StartProbes(ctx, assembly.log)
 			require.NoError(t, err)
-			return tier
+			return assembly
 		}
-		source := started(OpenTier(ctx, cfg, Options{Serve: true}))
+		source := started(Assemble(ctx, cfg, Options{Serve: true}))
 		edge := likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}
 		require.NoError(t, source.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 0)}})[0].Err)
 		require.NoError(t, source.Barrier(ctx))

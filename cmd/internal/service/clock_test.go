@@ -19,14 +19,14 @@ func TestAStartWithAWrongClockKeepsEventIDs(t *testing.T) {
 		cfg := config.Default()
 		cfg.Data = t.TempDir()
 		for views := 1; views <= 2; views++ {
-			tier, err := service.OpenTier(t.Context(), cfg, service.Options{Serve: true})
+			assembly, err := service.Assemble(t.Context(), cfg, service.Options{Serve: true})
 			require.NoError(t, err)
 			view := likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: likes.Views, Item: likes.Item{Type: 1, ID: 1}}, Event: likes.NewEventID(time.Now())}
-			require.NoError(t, tier.Service.Apply(t.Context(), []likes.Mutation{view})[0].Err)
+			require.NoError(t, assembly.Service.Apply(t.Context(), []likes.Mutation{view})[0].Err)
 			time.Sleep(2 * time.Minute)
-			events, err := tier.Tables()[0].Scan(t.Context(), tables.Events, nil, 10)
+			events, err := assembly.Tables()[0].Scan(t.Context(), tables.Events, nil, 10)
 			require.NoError(t, err)
-			require.NoError(t, tier.Close(t.Context()))
+			require.NoError(t, assembly.Close(t.Context()))
 			require.Len(t, events, views)
 			time.Sleep(700 * 24 * time.Hour)
 		}
@@ -37,8 +37,8 @@ func TestTheSubstituteForRedisMayBeSlow(t *testing.T) {
 	cfg := config.Default()
 	cfg.Data = t.TempDir()
 	cfg.Tier = 2
-	tier, err := service.OpenTier(t.Context(), cfg, service.Options{Serve: true})
+	assembly, err := service.Assemble(t.Context(), cfg, service.Options{Serve: true})
 	require.NoError(t, err)
-	require.NoError(t, tier.Close(t.Context()))
-	require.GreaterOrEqual(t, tier.Config.Redis.Timeout, time.Second)
+	require.NoError(t, assembly.Close(t.Context()))
+	require.GreaterOrEqual(t, assembly.Config.Redis.Timeout, time.Second)
 }

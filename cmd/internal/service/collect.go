@@ -14,33 +14,33 @@ import (
 
 // CollectIDs deletes the text ids of unused items in all regions.
 func CollectIDs(ctx context.Context, cfg config.Config, o keycollect.Options) (sum keycollect.Summary, err error) {
-	t, err := OpenTier(ctx, cfg, Options{})
+	a, err := Assemble(ctx, cfg, Options{})
 	if err != nil {
 		return sum, err
 	}
-	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, a.Close(context.WithoutCancel(ctx))) }()
 	if o.Opened != nil {
-		o.Opened(t.StoreName())
+		o.Opened(a.StoreName())
 	}
 
-	switch err := t.CheckIDs(ctx, false); {
+	switch err := a.CheckIDs(ctx, false); {
 	case err != nil:
 		return sum, err
-	case !t.Codec.Items:
+	case !a.Codec.Items:
 		return sum, usageerr.Errorf("the items have integer ids, which take no room of their own")
-	case t.Record.Active():
+	case a.Record.Active():
 		return sum, usageerr.Errorf("ids cannot be collected during a migration; finish it or roll it back first")
 	}
 
 	// Block slot moves in every region: the scan could miss a row that moves between databases.
-	if len(t.Postgres) > 1 {
-		release, err := t.shared.LockMove(ctx)
+	if len(a.Postgres) > 1 {
+		release, err := a.shared.LockMove(ctx)
 		if err != nil {
 			return sum, err
 		}
 		defer release()
 	}
-	for _, p := range t.Stores.Regions.Peers() {
+	for _, p := range a.Stores.Regions.Peers() {
 		region, err := p.Open(ctx)
 		if err != nil {
 			return sum, err
@@ -52,14 +52,14 @@ func CollectIDs(ctx context.Context, cfg config.Config, o keycollect.Options) (s
 		defer release()
 	}
 
-	if t.onSQLite() { // SQLite has no statistics
+	if a.onSQLite() { // SQLite has no statistics
 		o.Expect = nil
 	}
 	c := keycollect.Collector{
 		Options:    o,
-		Names:      t.Stores.SpreadRows(),
-		Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide},
-		Copies:     t.derived,
+		Names:      a.Stores.SpreadRows(),
+		Dictionary: ids.Config{Secret: func() [16]byte { return a.Stores.All.HashUser(0) }, Collide: Collide},
+		Copies:     a.derived,
 	}
 	addDatabases := func(_ config.Config, region *tier5.Stores) (int64, error) {
 		for _, db := range region.Databases {
@@ -67,8 +67,8 @@ func CollectIDs(ctx context.Context, cfg config.Config, o keycollect.Options) (s
 		}
 		return 0, nil
 	}
-	_, _ = addDatabases(t.Config, t.Region())
-	if _, err := t.peers.Sum(ctx, addDatabases); err != nil {
+	_, _ = addDatabases(a.Config, a.Region())
+	if _, err := a.peers.Sum(ctx, addDatabases); err != nil {
 		return sum, err
 	}
 
@@ -79,12 +79,12 @@ func CollectIDs(ctx context.Context, cfg config.Config, o keycollect.Options) (s
 		}
 		// Record in the profile that items have text ids. This could not be inferred from the data if every text id were
 		// deleted.
-		if err := t.RecordIDs(ctx, t.Codec.Text); err != nil {
+		if err := a.RecordIDs(ctx, a.Codec.Text); err != nil {
 			return sum, err
 		}
 	}
 
-	if err := t.Barrier(ctx); err != nil {
+	if err := a.Barrier(ctx); err != nil {
 		return sum, err
 	}
 	return c.Run(ctx)

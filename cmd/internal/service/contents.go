@@ -68,8 +68,8 @@ func ReadFolder(ctx context.Context, cfg config.Config) (f *Folder) {
 }
 
 // folder is [ReadFolder] for an open embedded tier.
-func (t *Tier) folder(ctx context.Context) (*Folder, error) {
-	return readFolder(ctx, t.Config, t.local.registry, t.local.db)
+func (a *Assembly) folder(ctx context.Context) (*Folder, error) {
+	return readFolder(ctx, a.Config, a.local.registry, a.local.db)
 }
 
 // readFolder decides what a folder holds, for servers and commands alike. The migration record outranks the place of the

@@ -5,27 +5,27 @@ import (
 	"likectl/cmd/internal/service/erasure"
 )
 
-func (t *Tier) newCopies(waiter *backlogs.Waiter) *erasure.Copies {
-	cache := &erasure.Redis{Config: t.Config.Redis.Store()}
-	cache.Config.Logger = t.log
-	if len(cache.Config.Addrs) == 0 && t.local.redis != "" {
-		cache.Config.Addrs = []string{t.local.redis}
+func (a *Assembly) newCopies(waiter *backlogs.Waiter) *erasure.Copies {
+	cache := &erasure.Redis{Config: a.Config.Redis.Store()}
+	cache.Config.Logger = a.log
+	if len(cache.Config.Addrs) == 0 && a.local.redis != "" {
+		cache.Config.Addrs = []string{a.local.redis}
 	}
-	t.opened.Push("redis for erasures", cache.Close)
+	a.opened.Push("redis for erasures", cache.Close)
 	return &erasure.Copies{
-		Databases: &t.Databases,
-		Process:   process{t},
-		Side:      t.Side,
-		Serve:     t.options.Serve,
-		Migrated:  t.Record.Exists(),
+		Databases: &a.Databases,
+		Process:   process{a},
+		Side:      a.Side,
+		Serve:     a.options.Serve,
+		Migrated:  a.Record.Exists(),
 		Backlogs:  waiter,
 		Redis:     cache,
-		Log:       t.log,
+		Log:       a.log,
 	}
 }
 
 // process implements [erasure.Process].
-type process struct{ *Tier }
+type process struct{ *Assembly }
 
 // FeedRuns implements [erasure.Process].
 func (p process) FeedRuns() bool { return p.local.feeds.Load() > 0 }
@@ -36,9 +36,9 @@ func (p process) Striped() *erasure.Copies { return copiesOf(p.local.striped.Loa
 // Embedded implements [erasure.Process].
 func (p process) Embedded(region string) *erasure.Copies { return copiesOf(p.embeddedTier(region)) }
 
-func copiesOf(t *Tier) *erasure.Copies {
-	if t == nil {
+func copiesOf(a *Assembly) *erasure.Copies {
+	if a == nil {
 		return nil
 	}
-	return t.derived
+	return a.derived
 }

@@ -11,32 +11,32 @@ import (
 // RenewIdentity gives the configured store a new identity. No server may be running on it. A store on Postgres also
 // forgets its original's instances and files, and at tier 3 takes the configured topic if that is empty.
 func RenewIdentity(ctx context.Context, cfg config.Config) error {
-	asCopy := func(t *Tier) detach.Store {
-		return detach.Store{Databases: &t.Databases, Postgres: t.Postgres, Registry: t.Registry(), Name: t.StoreName(), Log: t.log}
+	asCopy := func(a *Assembly) detach.Store {
+		return detach.Store{Databases: &a.Databases, Postgres: a.Postgres, Registry: a.Registry(), Name: a.StoreName(), Log: a.log}
 	}
 	if cfg.Postgres.DSN != "" {
-		return withDatabases(ctx, cfg, Options{anyTopic: true}, func(t *Tier) error { return asCopy(t).Detach(ctx) })
+		return withDatabases(ctx, cfg, Options{anyTopic: true}, func(a *Assembly) error { return asCopy(a).Detach(ctx) })
 	}
-	t, err := OpenTier(ctx, cfg, Options{anyWriter: true})
+	a, err := Assemble(ctx, cfg, Options{anyWriter: true})
 	if err != nil {
 		return err
 	}
-	err = asCopy(t).Renew(ctx)
+	err = asCopy(a).Renew(ctx)
 	if err == nil {
-		err = t.ClaimFolder(ctx)
+		err = a.ClaimFolder(ctx)
 	}
-	return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	return errors.Join(err, a.Close(context.WithoutCancel(ctx)))
 }
 
 // withDatabases opens exactly the configured databases for one task. It follows no migration.
-func withDatabases(ctx context.Context, cfg config.Config, o Options, do func(*Tier) error) error {
+func withDatabases(ctx context.Context, cfg config.Config, o Options, do func(*Assembly) error) error {
 	if err := RequireStore(cfg); err != nil {
 		return err
 	}
-	t := newTier(cfg, o)
-	err := t.openDatabases(ctx)
+	a := newAssembly(cfg, o)
+	err := a.openDatabases(ctx)
 	if err == nil {
-		err = do(t)
+		err = do(a)
 	}
-	return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	return errors.Join(err, a.Close(context.WithoutCancel(ctx)))
 }

@@ -20,7 +20,7 @@ func (e *embeddedRegions) restartMirrors(ctx context.Context) error {
 		return err
 	}
 	for _, r := range *e.running.Load() {
-		if err := e.mirror(ctx, r.Tier); err != nil {
+		if err := e.mirror(ctx, r.Assembly); err != nil {
 			return err
 		}
 	}
@@ -38,11 +38,11 @@ type mirrorOffsets struct {
 }
 
 // mirror starts to copy the topics of t to every other embedded region.
-func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
+func (e *embeddedRegions) mirror(ctx context.Context, a *Assembly) error {
 	var logs, probes []store.Log
 	targets := fmt.Sprint(e.first.Stores.Regions.View().Revision)
 	for _, r := range *e.running.Load() {
-		if r.Tier != t {
+		if r.Assembly != a {
 			logs = append(logs, r.Stores.Log)
 			probes = append(probes, r.probes)
 			targets += " " + r.Config.Region
@@ -50,7 +50,7 @@ func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 	}
 
 	// Resume at the saved offsets, unless the targets have changed.
-	db := t.Tables()[0]
+	db := a.Tables()[0]
 	saved, err := db.Note(ctx, mirrorNote)
 	if err != nil {
 		return err
@@ -60,8 +60,8 @@ func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 		from = mirrorOffsets{}
 	}
 
-	events := mirror.NewForwarder(t.Config.Region, t.Stores.Log, from.Events, logs...)
-	beats := mirror.NewForwarder(t.Config.Region, t.probes, from.Beats, probes...)
+	events := mirror.NewForwarder(a.Config.Region, a.Stores.Log, from.Events, logs...)
+	beats := mirror.NewForwarder(a.Config.Region, a.probes, from.Beats, probes...)
 	e.forwarders = append(e.forwarders, events)
 	e.mirrors.Go(ctx, "mirror of likes", events.Run)
 	e.mirrors.Go(ctx, "mirror of heartbeats", beats.Run)
@@ -77,7 +77,7 @@ func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 	job := lifecycle.Job{
 		Name:    "offsets of the mirror",
 		Warning: "the mirror's offsets are not saved; nothing is lost, but a restart copies more records again",
-		Log:     t.log,
+		Log:     a.log,
 		Every:   5 * time.Second,
 	}
 	e.mirrors.Go(ctx, job.Name, func(ctx context.Context) { job.Run(ctx, save) })

@@ -25,7 +25,7 @@ import (
 // embeddedRegions runs all regions of an embedded service in one process. The first region owns the data folder and
 // starts the other regions. During a migration, embeddedRegions is the [regionsync.Operator].
 type embeddedRegions struct {
-	first *Tier
+	first *Assembly
 	// server belongs to the first region. If it is nil, no region has listeners.
 	server Server
 	// running lists the regions, starting with the first. A stored slice is never changed.
@@ -39,7 +39,7 @@ type embeddedRegions struct {
 
 // EmbeddedRegion is a region that runs in this process. Its Server may be nil.
 type EmbeddedRegion struct {
-	*Tier
+	*Assembly
 	Server Server
 }
 
@@ -51,8 +51,8 @@ type Server interface {
 }
 
 // EmbeddedRegions returns the regions that run in this process, starting with the first.
-func (t *Tier) EmbeddedRegions() []EmbeddedRegion {
-	if e := t.embedded.Load(); e != nil {
+func (a *Assembly) EmbeddedRegions() []EmbeddedRegion {
+	if e := a.embedded.Load(); e != nil {
 		return *e.running.Load()
 	}
 	return nil
@@ -64,16 +64,16 @@ func (e *embeddedRegions) config(name string) config.Config {
 }
 
 // StartEmbedded starts the other regions of the data folder. They run until t is closed.
-func (t *Tier) StartEmbedded(ctx context.Context, s Server) error {
-	e := &embeddedRegions{first: t, server: s}
-	e.running.Store(&[]EmbeddedRegion{{t, s}})
-	t.embedded.Store(e)
+func (a *Assembly) StartEmbedded(ctx context.Context, s Server) error {
+	e := &embeddedRegions{first: a, server: s}
+	e.running.Store(&[]EmbeddedRegion{{a, s}})
+	a.embedded.Store(e)
 	defer e.started.Store(true)
-	t.opened.Push("embedded regions", e.close)
-	record, err := migrate.Load(ctx, t.Registry())
-	names := t.Stores.Regions.View().Regions
+	a.opened.Push("embedded regions", e.close)
+	record, err := migrate.Load(ctx, a.Registry())
+	names := a.Stores.Regions.View().Regions
 	if !record.Regional { // the configuration may add regions until a migration has involved tier 5
-		names = slices.Concat(names, t.Config.RegionNames())
+		names = slices.Concat(names, a.Config.RegionNames())
 	}
 	for _, name := range names {
 		if err == nil && e.first.embeddedTier(name) == nil {
@@ -87,10 +87,10 @@ func (t *Tier) StartEmbedded(ctx context.Context, s Server) error {
 }
 
 // embeddedTier returns a region that runs in this process, or nil.
-func (t *Tier) embeddedTier(name string) *Tier {
-	for _, r := range t.EmbeddedRegions() {
+func (a *Assembly) embeddedTier(name string) *Assembly {
+	for _, r := range a.EmbeddedRegions() {
 		if r.Config.Region == name {
-			return r.Tier
+			return r.Assembly
 		}
 	}
 	return nil
@@ -122,7 +122,7 @@ func (e *embeddedRegions) joinAndOpen(ctx context.Context, name string) error {
 func (e *embeddedRegions) open(ctx context.Context, name string) (err error) {
 	var r EmbeddedRegion
 	if e.server == nil {
-		r.Tier, err = openHeadless(ctx, e.config(name))
+		r.Assembly, err = openHeadless(ctx, e.config(name))
 	} else {
 		r, err = e.server.ServeRegion(ctx, e.config(name), len(*e.running.Load()))
 	}

@@ -12,43 +12,43 @@ import (
 )
 
 // Receipts returns a registry of erasures that issues signed receipts. The secret must be loaded.
-func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
-	left := t.newRemains()
-	return erase.NewLocal(t.Erasures, erase.ReceiptConfig{
-		Secret: t.Secret, SecondSecret: cfg.Auth.Second(), Store: string(t.Stores.Engine),
+func (a *Assembly) Receipts(cfg config.Config) (*erase.Local, error) {
+	left := a.newRemains()
+	return erase.NewLocal(a.Erasures, erase.ReceiptConfig{
+		Secret: a.Secret, SecondSecret: cfg.Auth.Second(), Store: string(a.Stores.Engine),
 		LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
-		Cassandra: cfg.Needs().Registers && !cfg.Embedded, Regional: t.Config.Needs().Regions || t.Migration().Regional, Copies: t.derived,
+		Cassandra: cfg.Needs().Registers && !cfg.Embedded, Regional: a.Config.Needs().Regions || a.Migration().Regional, Copies: a.derived,
 		Log: left.InLog, Remains: left.OfMigrations, OldFile: left.InLeftFile,
 	})
 }
 
-func (t *Tier) newRemains() *erasure.Remains {
+func (a *Assembly) newRemains() *erasure.Remains {
 	return &erasure.Remains{
-		Config:       t.Config,
-		Side:         t.Side,
-		Peers:        &t.peers,
-		Migration:    t.Migration,
-		HasFolderLog: func() bool { return hasLog(t.Config.Data) },
+		Config:       a.Config,
+		Side:         a.Side,
+		Peers:        &a.peers,
+		Migration:    a.Migration,
+		HasFolderLog: func() bool { return hasLog(a.Config.Data) },
 	}
 }
 
 // guardErasures adds what package tiers does not know of: migrations, and the derived copies.
-func (t *Tier) guardErasures(copies *erasure.Copies) {
-	checked := checkedErasures{t.Erasures, t}
-	t.Erasures = copies.Preparing(checked)
-	t.LocalErasures = copies.Preparing(t.LocalErasures) // the home region has checked these
+func (a *Assembly) guardErasures(copies *erasure.Copies) {
+	checked := checkedErasures{a.Erasures, a}
+	a.Erasures = copies.Preparing(checked)
+	a.LocalErasures = copies.Preparing(a.LocalErasures) // the home region has checked these
 }
 
 // checkedErasures refuses to begin an erasure or a merge that this process could not complete.
 type checkedErasures struct {
 	store.Eraser
-	t *Tier
+	assembly *Assembly
 }
 
 // BeginErase implements [store.Eraser].
 func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	// A region may have joined since this server started.
-	if err := e.t.CheckRegions(ctx, false); err != nil {
+	if err := e.assembly.CheckRegions(ctx, false); err != nil {
 		return err
 	}
 	if into != 0 {
@@ -60,22 +60,22 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 }
 
 func (e checkedErasures) prepareMerge(ctx context.Context) error {
-	if e.t.Migration().Active() {
+	if e.assembly.Migration().Active() {
 		return usageerr.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
 	}
-	if err := e.t.checkMergeRules(ctx); err != nil {
+	if err := e.assembly.checkMergeRules(ctx); err != nil {
 		return err
 	}
-	if err := e.t.backlogs.CheckUpstream(ctx); err != nil {
+	if err := e.assembly.backlogs.CheckUpstream(ctx); err != nil {
 		return err
 	}
-	if e.t.Config.Needs().Log { // the merge waits for pending writes in a later step
+	if e.assembly.Config.Needs().Log { // the merge waits for pending writes in a later step
 		return nil
 	}
-	if err := e.t.backlogs.AwaitLocal(ctx); err != nil {
+	if err := e.assembly.backlogs.AwaitLocal(ctx); err != nil {
 		return err
 	}
-	return e.t.backlogs.AwaitUpstream(ctx)
+	return e.assembly.backlogs.AwaitUpstream(ctx)
 }
 
 // StepErase implements [store.Eraser].
@@ -99,11 +99,11 @@ func (e checkedErasures) Remains(ctx context.Context, user likes.UserID) (store.
 // erasureStore returns the store to erase from. During a migration between tiers 3 and 4, each tier has a copy of the edges. The
 // result is then the store of tier 4, which erases from the two copies.
 func (e checkedErasures) erasureStore() (store.Eraser, error) {
-	if r := e.t.Migration(); e.t.Side.Needs().Registers || !r.BothOpen() || !r.Copies() || r.Exclusive() {
+	if r := e.assembly.Migration(); e.assembly.Side.Needs().Registers || !r.BothOpen() || !r.Copies() || r.Exclusive() {
 		return e.Eraser, nil
 	}
-	if t := e.t.local.striped.Load(); t != nil {
-		return t.Erasures, nil
+	if a := e.assembly.local.striped.Load(); a != nil {
+		return a.Erasures, nil
 	}
 	return nil, likes.Errorf(likes.ErrUnavailable, "this instance has not opened both tiers of the migration yet; the erasure goes on when it has")
 }

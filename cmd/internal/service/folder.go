@@ -19,22 +19,22 @@ import (
 )
 
 // RecordFolder records in the data folder that it serves this store. A read-only folder is no reason not to serve.
-func (t *Tier) RecordFolder(ctx context.Context) {
-	err := t.WhenAnswered(ctx, func(ctx context.Context) error {
-		if err := t.identify(ctx); err != nil { // the database may have responded only just now
+func (a *Assembly) RecordFolder(ctx context.Context) {
+	err := a.WhenAnswered(ctx, func(ctx context.Context) error {
+		if err := a.identify(ctx); err != nil { // the database may have responded only just now
 			return err
 		}
-		served := datadir.ServedEmbedded(t.Config.Data, t.Identity(), t.Secret)
-		if !t.onSQLite() {
-			served = datadir.Served{ID: t.Identity(), Postgres: fmt.Sprint(t.Stores.All)}
+		served := datadir.ServedEmbedded(a.Config.Data, a.Identity(), a.Secret)
+		if !a.onSQLite() {
+			served = datadir.Served{ID: a.Identity(), Postgres: fmt.Sprint(a.Stores.All)}
 		}
-		if err := served.Record(t.Config.Data); err != nil {
-			t.log.Info("the data folder cannot record its store; name the store in each command", "error", err)
+		if err := served.Record(a.Config.Data); err != nil {
+			a.log.Info("the data folder cannot record its store; name the store in each command", "error", err)
 		}
 		return nil
 	})
 	if err != nil {
-		t.log.Warn("the store was not recorded in the data folder", "error", err)
+		a.log.Warn("the store was not recorded in the data folder", "error", err)
 	}
 }
 
@@ -93,9 +93,9 @@ func refuseLeftover(cfg config.Config) error {
 		"--dsn or LIKECTL_POSTGRES_DSN, or its server with --admin URL; add --embedded if you mean SQLite in this folder", cfg.Data, last.Postgres, last.ID)
 }
 
-// checkLeftover runs after [Tier.findSide], because a migrated SQLite file leads to the right store.
-func (t *Tier) checkLeftover(own config.Config) error {
-	if !t.onSQLite() || t.Record.Active() {
+// checkLeftover runs after [Assembly.findSide], because a migrated SQLite file leads to the right store.
+func (a *Assembly) checkLeftover(own config.Config) error {
+	if !a.onSQLite() || a.Record.Active() {
 		return nil
 	}
 	if err := refuseLeftover(own); err != nil {
@@ -103,7 +103,7 @@ func (t *Tier) checkLeftover(own config.Config) error {
 	}
 	last, err := datadir.LastServed(own.Data)
 	if last.Postgres != "" {
-		t.log.Warn("using the SQLite file of a data folder that last served another store", "other", last.Postgres)
+		a.log.Warn("using the SQLite file of a data folder that last served another store", "other", last.Postgres)
 	}
 	return err
 }
@@ -123,18 +123,18 @@ func checkSpoolOwner(ctx context.Context, data, id string) error {
 }
 
 // checkSpoolByAddress stands in for checkSpoolOwner while the first database is down, since the spool goes to the log at once.
-func (t *Tier) checkSpoolByAddress(ctx context.Context) error {
-	last, err := datadir.LastServed(t.Config.Data)
-	if err != nil || last.ID == "" || t.Identity() != "" {
+func (a *Assembly) checkSpoolByAddress(ctx context.Context) error {
+	last, err := datadir.LastServed(a.Config.Data)
+	if err != nil || last.ID == "" || a.Identity() != "" {
 		return err
 	}
-	if strings.HasSuffix(last.Postgres, t.shared.String()) { // databases may have been added
+	if strings.HasSuffix(last.Postgres, a.shared.String()) { // databases may have been added
 		return nil
 	}
-	waiting, err := backlogs.InSpool(ctx, t.Config.Data)
+	waiting, err := backlogs.InSpool(ctx, a.Config.Data)
 	if err != nil || waiting == 0 {
 		return err
 	}
 	return likes.Errorf(likes.ErrUnavailable, "%v does not respond, and the spool in %s has writes for store %s, which had another address; "+
-		"they are kept; start this server when the database is back, or use another folder with --data", t.shared, t.Config.Data, last.ID)
+		"they are kept; start this server when the database is back, or use another folder with --data", a.shared, a.Config.Data, last.ID)
 }

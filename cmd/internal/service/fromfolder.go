@@ -180,29 +180,29 @@ func (f *Folder) withRegions(cfg config.Config) config.Config {
 
 // followFolder gives a command the tier and the regions of an embedded store. If they change, it returns the configuration
 // in a [reopenError].
-func (t *Tier) followFolder(ctx context.Context) error {
-	if !t.onSQLite() {
+func (a *Assembly) followFolder(ctx context.Context) error {
+	if !a.onSQLite() {
 		return nil
 	}
-	f, err := t.folder(ctx)
+	f, err := a.folder(ctx)
 	if err != nil {
 		return err
 	}
-	cfg := f.withEdges(t.Config)
-	if t.options.foldersTier {
-		if cfg, err = t.atFoldersTier(ctx, f, cfg); err != nil {
+	cfg := f.withEdges(a.Config)
+	if a.options.foldersTier {
+		if cfg, err = a.atFoldersTier(ctx, f, cfg); err != nil {
 			return err
 		}
 	}
-	if tiermove.Fingerprint(cfg) != tiermove.Fingerprint(t.Config) {
+	if tiermove.Fingerprint(cfg) != tiermove.Fingerprint(a.Config) {
 		return &reopenError{cfg}
 	}
-	t.Config.Kafka = cfg.Kafka // a migration from a tier without a log may return to it
+	a.Config.Kafka = cfg.Kafka // a migration from a tier without a log may return to it
 	return nil
 }
 
 // atFoldersTier returns cfg with exactly the tier and the log of the folder.
-func (t *Tier) atFoldersTier(ctx context.Context, f *Folder, cfg config.Config) (config.Config, error) {
+func (a *Assembly) atFoldersTier(ctx context.Context, f *Folder, cfg config.Config) (config.Config, error) {
 	tier := cmp.Or(f.Tier, cfg.Tier)
 	if f.Excludes(tier) { // only imports have filled the store
 		tier = 1
@@ -218,7 +218,7 @@ func (t *Tier) atFoldersTier(ctx context.Context, f *Folder, cfg config.Config) 
 	if cfg.Needs().Registers {
 		return cfg, nil
 	}
-	topic, ends, err := t.logEnds(ctx)
+	topic, ends, err := a.logEnds(ctx)
 	if len(ends) > 0 {
 		cfg.Kafka.Topic = topic
 		cfg.Kafka.Partitions = len(ends)
@@ -228,12 +228,12 @@ func (t *Tier) atFoldersTier(ctx context.Context, f *Folder, cfg config.Config) 
 
 // MigrationConfig returns the configuration from which a command derives the tiers of a migration. own is the one that
 // the command was given.
-func (t *Tier) MigrationConfig(own config.Config) config.Config {
-	if !t.onSQLite() {
+func (a *Assembly) MigrationConfig(own config.Config) config.Config {
+	if !a.onSQLite() {
 		return own
 	}
-	cfg := t.Config
-	if t.Record.Exists() { // new topics are named after this one, and would grow with each migration
+	cfg := a.Config
+	if a.Record.Exists() { // new topics are named after this one, and would grow with each migration
 		cfg.Kafka.Topic = own.Kafka.Topic
 	}
 	return cfg

@@ -10,27 +10,27 @@ import (
 )
 
 // readReplicas makes backups and scans of edges read the replicas.
-func (in *Installation) readReplicas(ctx context.Context) error {
-	t := in.Tier
-	replicas, err := fromreplica.Open(ctx, t.opener(), t.Postgres)
+func (s *Service) readReplicas(ctx context.Context) error {
+	a := s.Assembly
+	replicas, err := fromreplica.Open(ctx, a.opener(), a.Postgres)
 	if err != nil {
 		return err
 	}
-	in.Access = replicaBackups{t, replicas}
-	in.Walker = &fromreplica.Walker{Walker: t.Walker, From: replicas, Registers: t.Stores.Registers, SettledSlots: t.settledSlots}
-	in.Name = replicas.String()
-	if t.Stores.Registers != nil {
-		in.Name += fmt.Sprint(", ", t.Stores.Registers)
+	s.Access = replicaBackups{a, replicas}
+	s.Walker = &fromreplica.Walker{Walker: a.Walker, From: replicas, Registers: a.Stores.Registers, SettledSlots: a.settledSlots}
+	s.Name = replicas.String()
+	if a.Stores.Registers != nil {
+		s.Name += fmt.Sprint(", ", a.Stores.Registers)
 	}
 	return nil
 }
 
 type replicaBackups struct {
-	*Tier
+	*Assembly
 	replicas fromreplica.Replicas
 }
 
-// Backup is like [Tier.Backup], but takes its snapshots on the replicas.
+// Backup is like [Assembly.Backup], but takes its snapshots on the replicas.
 func (r replicaBackups) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {
 	return r.stream(ctx, func() backup.Source {
 		source := r.BackupSource(ctx, noWait)

@@ -36,36 +36,36 @@ func OpenGlobal(ctx context.Context, cfg config.Config) (store.GlobalCounts, err
 }
 
 // openGlobal opens the global counter store, which stays open until the tier closes.
-func (t *Tier) openGlobal(ctx context.Context) (err error) {
-	if t.global, err = OpenGlobal(ctx, t.Config); t.global != nil {
-		t.opened.Push("global counter store", func(ctx context.Context) error { return backends.CloseWithin(ctx, t.global.Close) })
+func (a *Assembly) openGlobal(ctx context.Context) (err error) {
+	if a.global, err = OpenGlobal(ctx, a.Config); a.global != nil {
+		a.opened.Push("global counter store", func(ctx context.Context) error { return backends.CloseWithin(ctx, a.global.Close) })
 	}
 	return err
 }
 
 // Publisher returns the publisher that updates the global counter store and the region's sketches, which estimate the
 // number of likers of hot items.
-func (t *Tier) Publisher() *tier5.Publisher {
-	estimates := sketches.New(t.Stores.Cache.Client(), t.Config.RegionNames()).In(t.Stores.Cache)
-	p := &tier5.Publisher{Own: t.Region(), Sketches: estimates, Global: t.global}
-	p.AuditOnly = t.Config.Global.Writer == config.WriterFlink
-	if t.Config.Global.Audit {
-		p.Audit = t.Config.Global.AuditRetention
+func (a *Assembly) Publisher() *tier5.Publisher {
+	estimates := sketches.New(a.Stores.Cache.Client(), a.Config.RegionNames()).In(a.Stores.Cache)
+	p := &tier5.Publisher{Own: a.Region(), Sketches: estimates, Global: a.global}
+	p.AuditOnly = a.Config.Global.Writer == config.WriterFlink
+	if a.Config.Global.Audit {
+		p.Audit = a.Config.Global.AuditRetention
 	}
 	return p
 }
 
 // OpenPublished opens a region's databases, sketches and global counter store for reading.
-func OpenPublished(ctx context.Context, cfg config.Config) (*Tier, error) {
-	t := newTier(cfg, Options{})
-	if err := t.openDatabases(ctx); err != nil {
-		return t.OrClose(ctx, err)
+func OpenPublished(ctx context.Context, cfg config.Config) (*Assembly, error) {
+	a := newAssembly(cfg, Options{})
+	if err := a.openDatabases(ctx); err != nil {
+		return a.OrClose(ctx, err)
 	}
-	if err := t.openCache(ctx); err != nil {
-		return t.OrClose(ctx, err)
+	if err := a.openCache(ctx); err != nil {
+		return a.OrClose(ctx, err)
 	}
-	if err := t.openGlobal(ctx); err != nil {
-		return t.OrClose(ctx, err)
+	if err := a.openGlobal(ctx); err != nil {
+		return a.OrClose(ctx, err)
 	}
-	return t.OrClose(ctx, t.openIDs(ctx))
+	return a.OrClose(ctx, a.openIDs(ctx))
 }

@@ -11,23 +11,23 @@ import (
 )
 
 // identify reads the store's identity, and checks a server's spool against it.
-func (t *Tier) identify(ctx context.Context) error {
-	if t.Identity() != "" {
+func (a *Assembly) identify(ctx context.Context) error {
+	if a.Identity() != "" {
 		return nil
 	}
-	id, err := datadir.Identity(ctx, t.Tables()[0])
-	if err == nil && t.options.Serve {
-		err = checkSpoolOwner(ctx, t.Config.Data, id)
+	id, err := datadir.Identity(ctx, a.Tables()[0])
+	if err == nil && a.options.Serve {
+		err = checkSpoolOwner(ctx, a.Config.Data, id)
 	}
 	if err == nil {
-		t.local.identity.Store(&id)
+		a.local.identity.Store(&id)
 	}
 	return err
 }
 
 // Identity returns the store's identity, or "" until the first database has responded.
-func (t *Tier) Identity() string {
-	if id := t.local.identity.Load(); id != nil {
+func (a *Assembly) Identity() string {
+	if id := a.local.identity.Load(); id != nil {
 		return *id
 	}
 	return ""
@@ -37,33 +37,33 @@ func (t *Tier) Identity() string {
 const sqliteIn = "embedded SQLite in "
 
 // OnSQLite reports whether the store is embedded. A server reveals that only in its store's name.
-func (in *Installation) OnSQLite() bool { return strings.Contains(in.Name, sqliteIn) }
+func (s *Service) OnSQLite() bool { return strings.Contains(s.Name, sqliteIn) }
 
 // StoreName names the databases and the identity, for the output of commands.
-func (t *Tier) StoreName() string {
-	place := t.place()
-	if t.Identity() == "" {
+func (a *Assembly) StoreName() string {
+	place := a.place()
+	if a.Identity() == "" {
 		return place
 	}
-	return place + ", store " + t.Identity()
+	return place + ", store " + a.Identity()
 }
 
 // place says where the databases are. An embedded store has no String method, so fmt would read its fields without a lock.
-func (t *Tier) place() string {
-	if t.onSQLite() {
-		return sqliteIn + t.local.dir.Path()
+func (a *Assembly) place() string {
+	if a.onSQLite() {
+		return sqliteIn + a.local.dir.Path()
 	}
-	return fmt.Sprint(t.Stores.All)
+	return fmt.Sprint(a.Stores.All)
 }
 
-// NameStore returns the [Tier.StoreName] of the configured store.
+// NameStore returns the [Assembly.StoreName] of the configured store.
 func NameStore(ctx context.Context, cfg config.Config) (string, error) {
-	t, err := OpenTier(ctx, cfg, Options{KeepBacklog: true, Migrate: true, anyWriter: true})
+	a, err := Assemble(ctx, cfg, Options{KeepBacklog: true, Migrate: true, anyWriter: true})
 	if err != nil {
 		return "", err
 	}
-	name := t.StoreName()
-	return name, t.Close(context.WithoutCancel(ctx))
+	name := a.StoreName()
+	return name, a.Close(context.WithoutCancel(ctx))
 }
 
 // PeekName names the configured databases without following a migration. It returns "" if they cannot be opened.

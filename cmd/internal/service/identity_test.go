@@ -23,11 +23,11 @@ func (s *watchedStore) String() string {
 // Printing an embedded store would read its fields while a write changes them.
 func TestAnEmbeddedStoreIsNamedByItsFolderAlone(t *testing.T) {
 	cfg := configOn(t, tiers.SQLite, 1)
-	opened, err := OpenTier(t.Context(), cfg, Options{Serve: true})
+	opened, err := Assemble(t.Context(), cfg, Options{Serve: true})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, opened.Close(t.Context())) }()
 	watched := &watchedStore{}
-	named := &Tier{local: opened.local}
+	named := &Assembly{local: opened.local}
 	named.Stores.Engine = tiers.SQLite
 	named.Stores.All = watched
 

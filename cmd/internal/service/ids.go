@@ -20,55 +20,55 @@ var Collide bool
 const minNames = 1 << 17
 
 // guarded runs a query to the first database behind its circuit breaker, if it has one.
-func (t *Tier) guarded(ctx context.Context, query func(context.Context) error) error {
-	if t.Tier == nil || t.Guarded == nil {
+func (a *Assembly) guarded(ctx context.Context, query func(context.Context) error) error {
+	if a.Tier == nil || a.Guarded == nil {
 		return query(ctx)
 	}
-	return t.Guarded(ctx, query)
+	return a.Guarded(ctx, query)
 }
 
 // guardedNames accesses the stored text ids through the database's circuit breaker.
 type guardedNames struct {
-	db ids.Store
-	t  *Tier
+	db       ids.Store
+	assembly *Assembly
 }
 
 func (g guardedNames) Names(ctx context.Context, keys []int64) (found []ids.Entry, err error) {
-	err = g.t.guarded(ctx, func(ctx context.Context) (err error) { found, err = g.db.Names(ctx, keys); return err })
+	err = g.assembly.guarded(ctx, func(ctx context.Context) (err error) { found, err = g.db.Names(ctx, keys); return err })
 	return found, err
 }
 
 func (g guardedNames) AddNames(ctx context.Context, entries []ids.Entry) (found []ids.Entry, err error) {
-	err = g.t.guarded(ctx, func(ctx context.Context) (err error) { found, err = g.db.AddNames(ctx, entries); return err })
+	err = g.assembly.guarded(ctx, func(ctx context.Context) (err error) { found, err = g.db.AddNames(ctx, entries); return err })
 	return found, err
 }
 
 // openIDs starts the dictionary of text ids, if there are any.
-func (t *Tier) openIDs(context.Context) error {
-	t.Journal = journal.New()
-	if t.Codec.Text = t.Config.IDs.Text(); !t.Codec.Any() {
+func (a *Assembly) openIDs(context.Context) error {
+	a.Journal = journal.New()
+	if a.Codec.Text = a.Config.IDs.Text(); !a.Codec.Any() {
 		return nil
 	}
-	own := guardedNames{t.Stores.All, t}
+	own := guardedNames{a.Stores.All, a}
 	// No user has id 0, so its hash can serve as a secret that is the same in every copy of the store.
-	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide, Journal: t.Journal, Log: t.log}
-	c.Entries, c.Records = max(t.Config.Near.Items(), minNames), t.Records()
-	if t.Config.Needs().Cache {
-		c.Absent = min(t.Config.Near.Fresh, t.Config.Visibility.Cache)
+	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return a.Stores.All.HashUser(0) }, Collide: Collide, Journal: a.Journal, Log: a.log}
+	c.Entries, c.Records = max(a.Config.Near.Items(), minNames), a.Records()
+	if a.Config.Needs().Cache {
+		c.Absent = min(a.Config.Near.Fresh, a.Config.Visibility.Cache)
 	}
-	if regions := t.Stores.Regions; regions != nil {
+	if regions := a.Stores.Regions; regions != nil {
 		c.Store = regions.Names(own)
 	}
 	dictionary, err := ids.Start(c) //nolint:contextcheck // its workers outlive ctx; Close stops them
 	if err == nil {
-		t.Codec.Resolver, t.dictionary = t.Codec.Normalizing(dictionary), dictionary
-		t.opened.Push("text ids", dictionary.Close)
-		if t.Stores.Spool != nil {
-			deferrer := spool.Deferrer{Spool: t.Stores.Spool, Clock: t.Clock, Dictionary: dictionary}
-			if !t.Config.Needs().Log { // tiers with a log acknowledge a write only after its timestamp has passed
+		a.Codec.Resolver, a.dictionary = a.Codec.Normalizing(dictionary), dictionary
+		a.opened.Push("text ids", dictionary.Close)
+		if a.Stores.Spool != nil {
+			deferrer := spool.Deferrer{Spool: a.Stores.Spool, Clock: a.Clock, Dictionary: dictionary}
+			if !a.Config.Needs().Log { // tiers with a log acknowledge a write only after its timestamp has passed
 				deferrer.Margin = tier2.SpoolMargin()
 			}
-			t.Deferrer = deferrer
+			a.Deferrer = deferrer
 		}
 	}
 	return err

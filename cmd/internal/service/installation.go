@@ -37,8 +37,8 @@ type Target struct {
 	Admin string
 }
 
-// Installation is an open [Target].
-type Installation struct {
+// Service is an open [Target].
+type Service struct {
 	Access
 	store.Walker
 	// Registry manages erasures. To use it, open the installation with [Options.Erase].
@@ -52,16 +52,16 @@ type Installation struct {
 	// Migrate carries out a migration request. To use it, open the installation with [Options.Migrate].
 	Migrate func(context.Context, migrate.Request) (migrate.Status, error)
 	Close   func(context.Context) error
-	// CatalogPage is [Tier.CatalogPage].
+	// CatalogPage is [Assembly.CatalogPage].
 	CatalogPage func(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error)
 	// SelectChanges is ReadChanges with a filter.
 	SelectChanges func(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error)
 	Moderator     moderation.Moderator
-	// Tier is nil if the command works through a server.
-	Tier *Tier
+	// Assembly is nil if the command works through a server.
+	Assembly *Assembly
 }
 
-// Access is implemented by both [adminapi.Client] and [Tier]. See [Tier] for the documentation of the methods.
+// Access is implemented by both [adminapi.Client] and [Assembly]. See [Assembly] for the documentation of the methods.
 type Access interface {
 	store.CatalogWriter
 	store.Transfer
@@ -75,7 +75,7 @@ type Access interface {
 }
 
 // Open connects to the admin listener if at.Admin is set. Otherwise it opens the stores.
-func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
+func (at Target) Open(ctx context.Context, o Options) (*Service, error) {
 	if at.Admin != "" && o.Replica {
 		return nil, usageerr.Errorf("--replica reads the databases directly, not through a server; give the service's configuration with -c, and no --admin")
 	}
@@ -89,7 +89,7 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 		}
 	}
 	o.foldersTier = o.Migrate
-	t, err := OpenTier(ctx, at.Config, o)
+	a, err := Assemble(ctx, at.Config, o)
 	if errors.As(err, new(*datadir.LockedError)) { // a server that is starting, or of an earlier release
 		return nil, fmt.Errorf("%w; if that is a server, name it with --admin URL", err)
 	}
@@ -97,66 +97,66 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 		return nil, err
 	}
 
-	in := &Installation{Access: t, Walker: t.Walker, Name: t.Backend, Types: t.Types(), IDs: t.Codec, Shards: t.Shards, Close: t.Close, Tier: t}
-	in.CatalogPage = t.CatalogPage
-	in.SelectChanges = t.settleAndSelect
-	in.Moderator = t.Moderator()
+	svc := &Service{Access: a, Walker: a.Walker, Name: a.Backend, Types: a.Types(), IDs: a.Codec, Shards: a.Shards, Close: a.Close, Assembly: a}
+	svc.CatalogPage = a.CatalogPage
+	svc.SelectChanges = a.settleAndSelect
+	svc.Moderator = a.Moderator()
 	if o.Migrate {
-		if t.onSQLite() { // a migration starts its own substitutes, on other ports
-			in.Name = t.StoreName()
+		if a.onSQLite() { // a migration starts its own substitutes, on other ports
+			svc.Name = a.StoreName()
 		}
-		control := tiermove.Control(t.MigrationConfig(at.Config), t.Registry(), t.AsSide())
-		in.Migrate = tiermove.ThroughServer(at.Config, control).Do
+		control := tiermove.Control(a.MigrationConfig(at.Config), a.Registry(), a.AsSide())
+		svc.Migrate = tiermove.ThroughServer(at.Config, control).Do
 	}
 
 	// Check and add what the options ask for. The first error closes the tier.
 	if o.Erase {
-		err = t.RequireSecret(ctx)
+		err = a.RequireSecret(ctx)
 	}
 	if err == nil && !o.AnyIDs {
-		err = t.CheckIDs(ctx, false)
+		err = a.CheckIDs(ctx, false)
 	}
 	if err == nil && o.Replica {
-		err = in.readReplicas(ctx)
+		err = svc.readReplicas(ctx)
 	}
 	if err == nil && o.Erase {
-		t.offline.Push("erased users in the change feed", t.NewFeed().Settle)
-		in.Registry, err = t.Receipts(t.Config)
+		a.offline.Push("erased users in the change feed", a.NewFeed().Settle)
+		svc.Registry, err = a.Receipts(a.Config)
 	}
-	_, err = t.OrClose(ctx, err)
-	return in, err
+	_, err = a.OrClose(ctx, err)
+	return svc, err
 }
 
-func (at Target) connect(ctx context.Context) (*Installation, error) {
+func (at Target) connect(ctx context.Context) (*Service, error) {
 	c, err := AdminClient(at.Config, at.Admin)
 	if err != nil {
 		return nil, err
 	}
-	in := &Installation{Access: c, Walker: c, Registry: c, Shards: c, Close: func(context.Context) error { c.Close(); return nil }}
-	in.CatalogPage, in.SelectChanges, in.Moderator = c.CatalogPage, c.SelectChanges, c
-	in.Migrate = func(ctx context.Context, q migrate.Request) (s migrate.Status, err error) {
+	svc := &Service{Access: c, Walker: c, Registry: c, Shards: c, Close: func(context.Context) error { c.Close(); return nil }}
+	svc.CatalogPage, svc.SelectChanges, svc.Moderator = c.CatalogPage, c.SelectChanges, c
+	svc.Migrate = func(ctx context.Context, q migrate.Request) (s migrate.Status, err error) {
 		err = c.Migrate(ctx, q, &s)
 		return s, err
 	}
-	if in.Types, err = c.ItemTypes(ctx); err == nil {
-		in.IDs, err = c.IDs(ctx)
+	if svc.Types, err = c.ItemTypes(ctx); err == nil {
+		svc.IDs, err = c.IDs(ctx)
 	}
 	if err == nil {
-		in.Name, err = c.Describe(ctx)
+		svc.Name, err = c.Describe(ctx)
 	}
 	if err != nil {
 		c.Close()
 	}
-	return in, err
+	return svc, err
 }
 
 // With opens the installation, calls do, and closes it.
-func (at Target) With(ctx context.Context, o Options, do func(*Installation) error) error {
-	in, err := at.Open(ctx, o)
+func (at Target) With(ctx context.Context, o Options, do func(*Service) error) error {
+	svc, err := at.Open(ctx, o)
 	if err != nil {
 		return err
 	}
-	return errors.Join(do(in), in.Close(context.WithoutCancel(ctx)))
+	return errors.Join(do(svc), svc.Close(context.WithoutCancel(ctx)))
 }
 
 // Description has the settings that are needed to parse a command's input.
@@ -206,12 +206,12 @@ func (at Target) CheckUser(text string) error {
 }
 
 // Item returns the item that is written as TYPE:ID.
-func (in *Installation) Item(ctx context.Context, mode ids.Mode, text string) (likes.Item, error) {
+func (s *Service) Item(ctx context.Context, mode ids.Mode, text string) (likes.Item, error) {
 	name, id, _ := strings.Cut(text, ":")
-	t, known := in.Types.Type(name)
+	t, known := s.Types.Type(name)
 	if !known || id == "" {
-		return likes.Item{}, usageerr.Errorf("%q is not an item: want TYPE:ID with one of the types %s", text, strings.Join(in.Types.Names(), ", "))
+		return likes.Item{}, usageerr.Errorf("%q is not an item: want TYPE:ID with one of the types %s", text, strings.Join(s.Types.Names(), ", "))
 	}
-	key, err := Key[likes.ItemID](ctx, in.IDs, ids.Items, mode, id)
+	key, err := Key[likes.ItemID](ctx, s.IDs, ids.Items, mode, id)
 	return likes.Item{Type: t, ID: key}, err
 }

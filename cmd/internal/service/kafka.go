@@ -22,24 +22,24 @@ import (
 )
 
 // logConfig returns the log's configuration. If no brokers are configured, it starts the in-process substitute for Kafka.
-func (t *Tier) logConfig(ctx context.Context) (kafka.Config, error) {
-	c := t.Config.Kafka.Store()
-	c.Create, c.Logger = true, t.log
+func (a *Assembly) logConfig(ctx context.Context) (kafka.Config, error) {
+	c := a.Config.Kafka.Store()
+	c.Create, c.Logger = true, a.log
 	if len(c.Addrs) > 0 {
-		c.Identity = t.Identity
+		c.Identity = a.Identity
 		return c, nil
 	}
-	t.local.logMu.Lock()
-	defer t.local.logMu.Unlock()
-	if t.local.kafka == "" {
-		broker, err := kafkastandin.Start(ctx, filepath.Join(t.Config.Data, logFolder))
+	a.local.logMu.Lock()
+	defer a.local.logMu.Unlock()
+	if a.local.kafka == "" {
+		broker, err := kafkastandin.Start(ctx, filepath.Join(a.Config.Data, logFolder))
 		if err != nil {
 			return c, err
 		}
-		t.local.opened.Push("kafka stand-in", func(context.Context) error { broker.Close(); return nil })
-		t.local.kafka = broker.Addr()
+		a.local.opened.Push("kafka stand-in", func(context.Context) error { broker.Close(); return nil })
+		a.local.kafka = broker.Addr()
 	}
-	c.Addrs, c.Replication, c.MinISR = []string{t.local.kafka}, 1, 1
+	c.Addrs, c.Replication, c.MinISR = []string{a.local.kafka}, 1, 1
 	return c, nil
 }
 
@@ -116,20 +116,20 @@ func refuseRetired(r *migrate.Record, topic string) error {
 }
 
 // openLog opens the log, and makes its topic if that is missing.
-func (t *Tier) openLog(ctx context.Context) (err error) {
-	t.kafka, err = t.logConfig(ctx)
+func (a *Assembly) openLog(ctx context.Context) (err error) {
+	a.kafka, err = a.logConfig(ctx)
 	if err != nil {
 		return err
 	}
-	user, err := t.topicUser(ctx)
+	user, err := a.topicUser(ctx)
 	if err != nil {
 		return err
 	}
-	c := t.kafka
-	if !t.options.anyWriter {
+	c := a.kafka
+	if !a.options.anyWriter {
 		c.Admit = user.Admit
 	}
-	t.Stores.Log, err = t.opener().Topic(ctx, c)
+	a.Stores.Log, err = a.opener().Topic(ctx, c)
 	return err
 }
 
@@ -153,18 +153,18 @@ func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, e
 }
 
 // WithLog returns the databases with their log, for comparing the two. It creates no topic.
-func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
-	c, err := t.logConfig(ctx)
+func (a *Assembly) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
+	c, err := a.logConfig(ctx)
 	if err != nil {
 		return s, err
 	}
 	c.Create = false
-	if t.options.ClosedTopic != "" {
-		closed := backends.ClosedTopic{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
+	if a.options.ClosedTopic != "" {
+		closed := backends.ClosedTopic{Topic: a.options.ClosedTopic, Config: a.Config, Databases: a.Postgres}
 		if c, err = closed.Log(ctx, c); err != nil {
 			return s, err
 		}
-	} else if err := backends.RefuseLostTopics(ctx, t.Config, t.shared); err != nil {
+	} else if err := backends.RefuseLostTopics(ctx, a.Config, a.shared); err != nil {
 		return s, err
 	}
 
@@ -172,18 +172,18 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 	if err != nil {
 		return s, usageerr.Mark(err)
 	}
-	t.opened.Push("log "+c.Topic, func(context.Context) error { return log.Close() })
-	if t.Stores.Log == nil { // otherwise the backend's name already includes the log
-		t.Backend = fmt.Sprintf("%v, %s", log, t.Backend)
+	a.opened.Push("log "+c.Topic, func(context.Context) error { return log.Close() })
+	if a.Stores.Log == nil { // otherwise the backend's name already includes the log
+		a.Backend = fmt.Sprintf("%v, %s", log, a.Backend)
 	}
 
-	s = t.Ledgers
+	s = a.Ledgers
 	s.Log, s.Topic = log, c.Topic
-	s.Closed = t.options.ClosedTopic != ""
-	if s.IDs, err = t.lostIDs(ctx); err != nil {
+	s.Closed = a.options.ClosedTopic != ""
+	if s.IDs, err = a.lostIDs(ctx); err != nil {
 		return s, err
 	}
-	if f := t.Stores.Follow; f != nil {
+	if f := a.Stores.Follow; f != nil {
 		version := f.Map().Version
 		s.Moved = func() error {
 			if f.Map().Version == version {
@@ -197,10 +197,10 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 
 // BindTopic binds restored databases to the configured topic, and returns their number. All of [Options.ClosedTopic] must
 // have been applied. It can be repeated.
-func (t *Tier) BindTopic(ctx context.Context) (int, error) {
-	if t.onSQLite() { // it is not bound to a topic
+func (a *Assembly) BindTopic(ctx context.Context) (int, error) {
+	if a.onSQLite() { // it is not bound to a topic
 		return 0, nil
 	}
-	closed := backends.ClosedTopic{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
+	closed := backends.ClosedTopic{Topic: a.options.ClosedTopic, Config: a.Config, Databases: a.Postgres}
 	return closed.Bind(ctx)
 }

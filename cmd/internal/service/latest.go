@@ -19,34 +19,34 @@ import (
 var _ listing.ByTime = (*cassandra.Store)(nil)
 
 // OpenByTime returns the index of likers by time, or nil if the setting lists.latest_likers is off.
-func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
-	on := t.Config.Lists.LatestLikers
-	if t.onSQLite() {
-		if err := t.local.db.IndexByTime(ctx, on); err != nil {
+func (a *Assembly) OpenByTime(ctx context.Context) (listing.ByTime, error) {
+	on := a.Config.Lists.LatestLikers
+	if a.onSQLite() {
+		if err := a.local.db.IndexByTime(ctx, on); err != nil {
 			return nil, err
 		}
 	}
 	if !on {
 		return nil, nil //nolint:nilnil // the index is optional
 	}
-	if registers, ok := t.Stores.Registers.(listing.ByTime); ok {
+	if registers, ok := a.Stores.Registers.(listing.ByTime); ok {
 		return registers, nil
 	}
-	for _, db := range t.Postgres {
+	for _, db := range a.Postgres {
 		// Ignore errors: an outage is reported through the degradation mode.
 		if indexed, err := db.IndexedByTime(ctx); err == nil && !indexed {
-			return nil, usageerr.Errorf("%s lacks the index that lists.latest_likers needs; nothing was changed; run `%s`", t.Backend, backends.SchemaUp(t.Config))
+			return nil, usageerr.Errorf("%s lacks the index that lists.latest_likers needs; nothing was changed; run `%s`", a.Backend, backends.SchemaUp(a.Config))
 		}
 	}
-	return byDatabase{t}, nil
+	return byDatabase{a}, nil
 }
 
 // byDatabase implements [listing.ByTime] by querying the database that owns the item.
-type byDatabase struct{ t *Tier }
+type byDatabase struct{ assembly *Assembly }
 
 func (b byDatabase) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error) {
-	slots := b.t.Stores.Ledgers("").Slots
-	return b.t.Stores.Databases[slots.Cluster(item)].LatestLikers(ctx, c, item, after, limit)
+	slots := b.assembly.Stores.Ledgers("").Slots
+	return b.assembly.Stores.Databases[slots.Database(item)].LatestLikers(ctx, c, item, after, limit)
 }
 
 // DiagnoseLatestLikers warns if an item will soon have too many likers for order=latest without its index.

@@ -28,7 +28,7 @@ type local struct {
 	// setsRules is true in an API server that has passed the checks of its start.
 	setsRules atomic.Bool
 	// striped is the open tier that keeps its edges in Cassandra.
-	striped atomic.Pointer[Tier]
+	striped atomic.Pointer[Assembly]
 	// topics maps the name of each open topic to its *Tier.
 	topics sync.Map
 	// redis and kafka are the addresses of the in-process substitutes for those servers.

@@ -52,28 +52,28 @@ func followCleanedFolder(own config.Config, o Options) (config.Config, error) {
 }
 
 // leftLogOwner returns the store that has written the folder's log, if that store's database was lost.
-func (t *Tier) leftLogOwner() string {
-	last, _ := datadir.LastServed(t.Config.Data) // opening the tier has read it
-	if !t.onSQLite() || !hasLog(t.Config.Data) || last.ID == t.Identity() {
+func (a *Assembly) leftLogOwner() string {
+	last, _ := datadir.LastServed(a.Config.Data) // opening the tier has read it
+	if !a.onSQLite() || !hasLog(a.Config.Data) || last.ID == a.Identity() {
 		return ""
 	}
 	return last.ID
 }
 
 // ClaimFolder records, in the data folder, an embedded store that a command has created, restored or given a new identity.
-func (t *Tier) ClaimFolder(ctx context.Context) error {
-	if !t.onSQLite() {
+func (a *Assembly) ClaimFolder(ctx context.Context) error {
+	if !a.onSQLite() {
 		return nil
 	}
-	id, err := datadir.Identity(ctx, t.Tables()[0])
+	id, err := datadir.Identity(ctx, a.Tables()[0])
 	if err != nil {
 		return err
 	}
-	if err := checkSpoolOwner(ctx, t.Config.Data, id); err != nil {
-		t.log.Warn("no server will start on this folder", "cause", err)
+	if err := checkSpoolOwner(ctx, a.Config.Data, id); err != nil {
+		a.log.Warn("no server will start on this folder", "cause", err)
 		return nil
 	}
-	return datadir.Claim(t.Config.Data, id)
+	return datadir.Claim(a.Config.Data, id)
 }
 
 // LostFiles returns the error, if any, with which a server would report a lost or exchanged file. It changes nothing.

@@ -18,18 +18,18 @@ import (
 
 // lostIDs returns the check for lost text ids. It uses the recorded kinds of ids, which a command need not be given. Only the
 // home region checks them, because another region may receive a like before its ids.
-func (t *Tier) lostIDs(ctx context.Context) (reconcile.LostIDs, error) {
-	if !t.Stores.Regions.IsHome() {
+func (a *Assembly) lostIDs(ctx context.Context) (reconcile.LostIDs, error) {
+	if !a.Stores.Regions.IsHome() {
 		return reconcile.LostIDs{}, nil
 	}
-	p, err := settings.Read(ctx, t.Tables()[0])
-	return reconcile.LostIDs{Text: p.IDs, Names: t.Stores.All.Names}, err
+	p, err := settings.Read(ctx, a.Tables()[0])
+	return reconcile.LostIDs{Text: p.IDs, Names: a.Stores.All.Names}, err
 }
 
 // ScanIDs implements [reconcile.IDScan].
-func (t *Tier) ScanIDs(ctx context.Context) (reconcile.LostIDs, store.Walker, error) {
-	lost, err := t.lostIDs(ctx)
-	return lost, t.Walker, err
+func (a *Assembly) ScanIDs(ctx context.Context) (reconcile.LostIDs, store.Walker, error) {
+	lost, err := a.lostIDs(ctx)
+	return lost, a.Walker, err
 }
 
 // idSample is how many likes doctor checks in each database. Keys are hashes, so the first ones are of any age.

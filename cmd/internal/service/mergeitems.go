@@ -17,22 +17,22 @@ import (
 )
 
 // MergeItems merges one item into another.
-func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge.Moved, error) {
-	if err := t.Stores.Regions.RequireHome("items are merged"); err != nil && !r.DryRun {
+func (a *Assembly) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge.Moved, error) {
+	if err := a.Stores.Regions.RequireHome("items are merged"); err != nil && !r.DryRun {
 		return nil, err
 	}
-	if err := checkSlotsSettled(t.Stores.Follow, r.From, r.Into); err != nil && !r.DryRun {
+	if err := checkSlotsSettled(a.Stores.Follow, r.From, r.Into); err != nil && !r.DryRun {
 		return nil, err
 	}
 	if !r.DryRun {
-		if err := t.checkMergeRules(ctx); err != nil {
+		if err := a.checkMergeRules(ctx); err != nil {
 			return nil, err
 		}
 	}
-	if err := t.backlogs.CheckUpstream(ctx); err != nil {
+	if err := a.backlogs.CheckUpstream(ctx); err != nil {
 		return nil, err
 	}
-	return t.ItemMerges().Merge(ctx, r)
+	return a.ItemMerges().Merge(ctx, r)
 }
 
 // checkSlotsSettled fails if an item's slot is being moved. Such a slot refuses writes that bypass the log, so a merge
@@ -51,41 +51,41 @@ func checkSlotsSettled(follower *slots.Follower, items ...likes.Item) error {
 }
 
 // ItemMerges returns the stores that merge items.
-func (t *Tier) ItemMerges() itemmerge.Stores {
-	recorder := t.Stores.Databases[0]
+func (a *Assembly) ItemMerges() itemmerge.Stores {
+	recorder := a.Stores.Databases[0]
 	return itemmerge.Stores{
-		Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere,
-		Settle: t.Config.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.backlogs.AwaitLocal, Drain: t.backlogs.DrainItem,
-		Records: &itemmerge.Records{Recorder: recorder, Databases: t.Tables()},
-		Groups:  t.Rules().Groups, Registered: t.Config.Items.Registered, OwnerOnlyLikers: len(t.Config.Likers.Owner) > 0,
+		Edges: a.Store, Catalog: a.Catalog, Apply: a.Service.Apply, SetTotal: a.setTotalEverywhere,
+		Settle: a.Config.Visibility.Cache + a.Service.Contract().EdgeStaleness, Barrier: a.backlogs.AwaitLocal, Drain: a.backlogs.DrainItem,
+		Records: &itemmerge.Records{Recorder: recorder, Databases: a.Tables()},
+		Groups:  a.Rules().Groups, Registered: a.Config.Items.Registered, OwnerOnlyLikers: len(a.Config.Likers.Owner) > 0,
 	}
 }
 
 // MergeTargets is [itemmerge.Stores.Targets] behind the database's circuit breaker.
-func (t *Tier) MergeTargets(ctx context.Context, items []likes.Item) (targets map[likes.Item]likes.Item, err error) {
-	err = t.guarded(ctx, func(ctx context.Context) (err error) {
-		targets, err = t.ItemMerges().Targets(ctx, items)
+func (a *Assembly) MergeTargets(ctx context.Context, items []likes.Item) (targets map[likes.Item]likes.Item, err error) {
+	err = a.guarded(ctx, func(ctx context.Context) (err error) {
+		targets, err = a.ItemMerges().Targets(ctx, items)
 		return err
 	})
 	return targets, err
 }
 
 // ResumeItemMerges finishes interrupted merges, in case nobody reruns the command.
-func (t *Tier) ResumeItemMerges(ctx context.Context) {
+func (a *Assembly) ResumeItemMerges(ctx context.Context) {
 	job := lifecycle.Job{
 		Name:    "item merges",
 		Warning: "interrupted merges of items cannot be resumed; retrying",
-		Log:     t.log,
+		Log:     a.log,
 		Every:   10 * time.Second,
 		AtOnce:  true,
 	}
 	job.Run(ctx, func(ctx context.Context) error {
-		if !t.Stores.Regions.IsHome() {
+		if !a.Stores.Regions.IsHome() {
 			return lifecycle.ErrDone
 		}
-		merges, failed := t.ItemMerges().Records.Unfinished(ctx)
+		merges, failed := a.ItemMerges().Records.Unfinished(ctx)
 		for _, r := range merges {
-			if _, err := t.MergeItems(ctx, r); err != nil {
+			if _, err := a.MergeItems(ctx, r); err != nil {
 				failed = errors.Join(failed, fmt.Errorf("merge %v into %v: %w", r.From, r.Into, err))
 			}
 		}
@@ -98,12 +98,12 @@ func (t *Tier) ResumeItemMerges(ctx context.Context) {
 
 // setTotalEverywhere sets a starting total (an imported count) in every region. Such totals bypass the log, so the mirror
 // does not copy them.
-func (t *Tier) setTotalEverywhere(ctx context.Context, total store.StartingTotal) error {
+func (a *Assembly) setTotalEverywhere(ctx context.Context, total store.StartingTotal) error {
 	totals := []store.StartingTotal{total}
-	if _, err := t.setTotals(ctx, totals); err != nil {
+	if _, err := a.setTotals(ctx, totals); err != nil {
 		return err
 	}
-	_, err := t.peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+	_, err := a.peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
 		_, err := there.All.SetStartingTotals(ctx, totals)
 		return 0, err
 	})

@@ -17,7 +17,7 @@ func TestMergeIsRefusedWhileASlotMoves(t *testing.T) {
 	for _, item := range []likes.Item{r.From, r.Into} {
 		var m store.SlotMap
 		m.States[shard.Slot(item)] = store.SlotMoving
-		var tier Tier // has no databases: the refusal must come before any use of them
+		var tier Assembly // has no databases: the refusal must come before any use of them
 		tier.Stores.Follow = slots.New(nil, m)
 		_, err := tier.MergeItems(t.Context(), r)
 		require.ErrorIs(t, err, likes.ErrInvalid)

@@ -3,17 +3,17 @@ package service
 import "likectl/pkg/jobs/moderation"
 
 // Moderator returns the look-ups and retractions on the tier's stores.
-func (t *Tier) Moderator() moderation.Moderator {
-	lists := t.NewLists(t.NewFeed())
+func (a *Assembly) Moderator() moderation.Moderator {
+	lists := a.NewLists(a.NewFeed())
 	s := moderation.Stores{
-		Edges: t.Store, Catalog: t.Catalog, Auditor: t.Auditor, IDs: t.Codec, Types: t.Types, StartingTotals: lists.Feed.StartingTotals,
-		Apply: t.Apply, Erasure: t.Stores.Databases[0].Erasure, Merged: t.ItemMerges().Merged, Topic: lists.Topic,
+		Edges: a.Store, Catalog: a.Catalog, Auditor: a.Auditor, IDs: a.Codec, Types: a.Types, StartingTotals: lists.Feed.StartingTotals,
+		Apply: a.Apply, Erasure: a.Stores.Databases[0].Erasure, Merged: a.ItemMerges().Merged, Topic: lists.Topic,
 	}
-	if Ranks(t.Config) {
+	if Ranks(a.Config) {
 		s.History = lists.History
 	}
-	if t.Config.Lists.LatestLikers { // without the setting, OpenByTime would drop an embedded store's index
-		s.ByTime = t.OpenByTime
+	if a.Config.Lists.LatestLikers { // without the setting, OpenByTime would drop an embedded store's index
+		s.ByTime = a.OpenByTime
 	}
 	return s
 }

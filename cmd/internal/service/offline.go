@@ -18,12 +18,12 @@ import (
 
 // ApplyBacklog applies the operations that wait in the spool and the log of a stopped, embedded service. It fails if any remain.
 func ApplyBacklog(ctx context.Context, cfg config.Config) error {
-	t, err := OpenTier(ctx, cfg, Options{foldersTier: true, Log: slog.New(slog.DiscardHandler)})
+	a, err := Assemble(ctx, cfg, Options{foldersTier: true, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
-	err = t.Barrier(ctx)
-	return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+	err = a.Barrier(ctx)
+	return errors.Join(err, a.Close(context.WithoutCancel(ctx)))
 }
 
 // applyStranded runs before an embedded server starts, and applies a backlog that the server's tier would not read.
@@ -31,7 +31,7 @@ func applyStranded(ctx context.Context, cfg config.Config) error {
 	if cfg.Postgres.DSN != "" {
 		return nil
 	}
-	spooled, _ := backlogs.InSpool(ctx, cfg.Data) // Tier.CheckStart reports the error
+	spooled, _ := backlogs.InSpool(ctx, cfg.Data) // Assembly.CheckStart reports the error
 	if spooled == 0 && !hasLog(cfg.Data) {
 		return nil
 	}
@@ -66,27 +66,27 @@ func (f *Folder) strandsLog(cfg config.Config) bool {
 
 // applyBacklog applies the operations that wait in a data folder's spool and log. It may close t, so the caller must use
 // the returned tier. If some operations cannot be applied, applyBacklog only logs a warning. A command that needs those
-// operations fails later, in [Tier.Barrier].
-func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
-	if !t.onSQLite() {
-		return t, nil
+// operations fails later, in [Assembly.Barrier].
+func (a *Assembly) applyBacklog(ctx context.Context) (*Assembly, error) {
+	if !a.onSQLite() {
+		return a, nil
 	}
-	if !t.Config.Needs().Regions && t.Barrier(ctx) == nil {
-		return t, nil
+	if !a.Config.Needs().Regions && a.Barrier(ctx) == nil {
+		return a, nil
 	}
 
 	// Choose a tier that can apply the spool and, if there is one, the log.
-	served := t.Config
+	served := a.Config
 	served.Tier = max(served.Tier, 2)
 	served.Embedded = true
 	// An error from logEnds is reported by Barrier below.
-	if topic, ends, _ := t.logEnds(ctx); len(ends) > 0 && !served.Needs().Registers {
+	if topic, ends, _ := a.logEnds(ctx); len(ends) > 0 && !served.Needs().Registers {
 		served.Tier = logTier
 		served.Kafka.Topic = topic
 		served.Kafka.Partitions = len(ends)
 	}
 
-	if err := t.Close(ctx); err != nil {
+	if err := a.Close(ctx); err != nil {
 		return nil, err
 	}
 	running, err := runOffline(ctx, served)
@@ -94,7 +94,7 @@ func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
 		return nil, err
 	}
 	if err := running.Barrier(ctx); err != nil {
-		t.log.Warn("the data folder's backlog was not applied", "error", err)
+		a.log.Warn("the data folder's backlog was not applied", "error", err)
 	}
 
 	// Regions keep running. Any other tier is reopened as it was configured.
@@ -104,12 +104,12 @@ func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
 	if err := running.Close(context.WithoutCancel(ctx)); err != nil {
 		return nil, err
 	}
-	return openRecorded(ctx, t.Config, t.Config, t.options)
+	return openRecorded(ctx, a.Config, a.Config, a.options)
 }
 
 // runOffline runs a data folder's tier and all its regions, without listeners. It returns the tier of the
 // configured region. Closing that tier stops all regions.
-func runOffline(ctx context.Context, cfg config.Config) (*Tier, error) {
+func runOffline(ctx context.Context, cfg config.Config) (*Assembly, error) {
 	if !cfg.Needs().Regions {
 		return openHeadless(ctx, cfg)
 	}
@@ -127,22 +127,22 @@ func runOffline(ctx context.Context, cfg config.Config) (*Tier, error) {
 }
 
 // openHeadless opens one tier and starts its background work, but no listeners.
-func openHeadless(ctx context.Context, cfg config.Config) (*Tier, error) {
+func openHeadless(ctx context.Context, cfg config.Config) (*Assembly, error) {
 	cfg.Roles, cfg.Filter.Enabled = []string{config.RoleAPI, config.RoleAggregator}, false
 	cfg.HTTP.RequestTimeout = 0 // there are no HTTP requests, so a merge need not wait for any
-	t, err := OpenTier(ctx, cfg, Options{Serve: true})
+	a, err := Assemble(ctx, cfg, Options{Serve: true})
 	if err != nil {
 		return nil, err
 	}
-	if _, err := t.StartProbes(ctx, slog.New(slog.DiscardHandler)); err != nil {
-		return t.OrClose(ctx, err)
+	if _, err := a.StartProbes(ctx, slog.New(slog.DiscardHandler)); err != nil {
+		return a.OrClose(ctx, err)
 	}
-	if t.Stores.Spool != nil {
-		t.Stores.Spool.ResolveWith(t.Codec.Resolver)
+	if a.Stores.Spool != nil {
+		a.Stores.Spool.ResolveWith(a.Codec.Resolver)
 	}
-	t.opened.Push("change feed", t.NewFeed().Settle)
-	if t.Config.Needs().Regions {
-		t.StartRegionWorkers(ctx, telemetry.New().Regions(), func() {})
+	a.opened.Push("change feed", a.NewFeed().Settle)
+	if a.Config.Needs().Regions {
+		a.StartRegionWorkers(ctx, telemetry.New().Regions(), func() {})
 	}
-	return t, nil
+	return a, nil
 }

@@ -27,11 +27,11 @@ type Options struct {
 	// KeepBacklog stops a command from applying the data folder's spool and log when it opens the store.
 	KeepBacklog bool
 	// AnyIDs skips the check of the id settings, for a command that neither reads nor prints ids. Erase sets
-	// [Installation.Registry].
+	// [Service.Registry].
 	AnyIDs, Erase bool
 	// Migrate allows opening a store that is being migrated. Restore allows opening a store that is out of service.
 	Migrate, Restore bool
-	// ClosedTopic is a topic that [Tier.WithLog] opens instead of the configured one, which the databases need not know.
+	// ClosedTopic is a topic that [Assembly.WithLog] opens instead of the configured one, which the databases need not know.
 	ClosedTopic string
 	// Replica makes [Target.Open] take backups and scan the edges on the databases' replicas. It excludes [Target.Admin].
 	Replica bool
@@ -47,8 +47,8 @@ type Options struct {
 	anyTopic, anyWriter bool
 }
 
-// OpenTier opens the configured stores and their tier. On error, nothing is left open.
-func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) {
+// Assemble opens the configured stores and their tier. On error, nothing is left open.
+func Assemble(ctx context.Context, cfg config.Config, o Options) (*Assembly, error) {
 	first, err := followCleanedFolder(cfg, o)
 	if err != nil {
 		return nil, usageerr.Mark(err)
@@ -73,26 +73,26 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 			return nil, err
 		}
 	}
-	t, err := openRecorded(ctx, cfg, first, o)
-	if err == nil && (!o.Serve || t.isServer()) {
-		t.reportRules()
+	a, err := openRecorded(ctx, cfg, first, o)
+	if err == nil && (!o.Serve || a.isServer()) {
+		a.reportRules()
 	}
 	if err == nil && !o.Serve && !o.KeepBacklog {
-		t, err = t.applyBacklog(ctx)
+		a, err = a.applyBacklog(ctx)
 	}
 	if err != nil || o.Serve || !o.Register {
-		return t, err
+		return a, err
 	}
 
 	// Record the rules of a command that registers. A server records its own later.
-	err = t.RecordRules(ctx, cfg.IDs.Text(), t.Config.Counters.Recorded(), settings.PolicyOf(t.Config))
+	err = a.RecordRules(ctx, cfg.IDs.Text(), a.Config.Counters.Recorded(), settings.PolicyOf(a.Config))
 	if err == nil && RecordsChanges(cfg) {
-		err = t.NewFeed().Record(ctx)
+		err = a.NewFeed().Record(ctx)
 	}
 	if err == nil {
-		err = t.ClaimFolder(ctx)
+		err = a.ClaimFolder(ctx)
 	}
-	return t.OrClose(ctx, err)
+	return a.OrClose(ctx, err)
 }
 
 // reopenError tells the caller to open the store again with cfg.
@@ -104,12 +104,12 @@ func (e *reopenError) Error() string {
 
 // openRecorded opens the tier named by the store's migration record and profile, which may differ from the configured tier.
 // It looks for them in the store of first.
-func openRecorded(ctx context.Context, own, first config.Config, o Options) (*Tier, error) {
+func openRecorded(ctx context.Context, own, first config.Config, o Options) (*Assembly, error) {
 	const tries = 8 // the record may change meanwhile, or point to a database with another record
 	for try, next := 1, (&reopenError{first}); ; try++ {
-		t := newTier(next.cfg, o)
-		t.own = own
-		opened, err := t.OrClose(ctx, t.open(ctx))
+		a := newAssembly(next.cfg, o)
+		a.own = own
+		opened, err := a.OrClose(ctx, a.open(ctx))
 		if !errors.As(err, &next) || try == tries {
 			return opened, err
 		}
@@ -120,48 +120,48 @@ func openRecorded(ctx context.Context, own, first config.Config, o Options) (*Ti
 }
 
 // OpenSide opens the other tier of a migration. The new tier shares the data folder of t.
-func (t *Tier) OpenSide(ctx context.Context, cfg config.Config, side migrate.Side, o Options) (*Tier, error) {
-	if err := tiermove.RequireSameDatabase(ctx, t.shared, t.Config, cfg, side); err != nil {
+func (a *Assembly) OpenSide(ctx context.Context, cfg config.Config, side migrate.Side, o Options) (*Assembly, error) {
+	if err := tiermove.RequireSameDatabase(ctx, a.shared, a.Config, cfg, side); err != nil {
 		return nil, err
 	}
-	o.Log = t.log
-	next := newTier(cfg, o)
+	o.Log = a.log
+	next := newAssembly(cfg, o)
 	next.Side = side
-	next.Placed = true
-	next.Secret = t.Secret
-	next.local = t.local
-	next.ruleSource = t.ruleSource
+	next.ForMigration = true
+	next.Secret = a.Secret
+	next.local = a.local
+	next.ruleSource = a.ruleSource
 	return next.OrClose(ctx, next.open(ctx))
 }
 
 // OpenStores opens stores of the configuration's region, without checks and without a tier over them.
-func OpenStores(ctx context.Context, cfg config.Config, stores tiermove.RegionStores, log *slog.Logger) (*Tier, error) {
-	t := newTier(cfg, Options{Log: log})
-	return t.OrClose(ctx, t.AddStores(ctx, stores))
+func OpenStores(ctx context.Context, cfg config.Config, stores tiermove.RegionStores, log *slog.Logger) (*Assembly, error) {
+	a := newAssembly(cfg, Options{Log: log})
+	return a.OrClose(ctx, a.AddStores(ctx, stores))
 }
 
 // AddStores opens the given stores, unless they are open.
-func (t *Tier) AddStores(ctx context.Context, stores tiermove.RegionStores) (err error) {
+func (a *Assembly) AddStores(ctx context.Context, stores tiermove.RegionStores) (err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("region %s: %w", t.Config.Region, err)
+			err = fmt.Errorf("region %s: %w", a.Config.Region, err)
 		}
 	}()
-	if t.Stores.All == nil {
-		if err := t.openDatabases(ctx); err != nil {
+	if a.Stores.All == nil {
+		if err := a.openDatabases(ctx); err != nil {
 			return err
 		}
 	}
-	if stores >= tiermove.WithLog && t.Stores.Log == nil {
-		if err := t.openLog(ctx); err != nil {
+	if stores >= tiermove.WithLog && a.Stores.Log == nil {
+		if err := a.openLog(ctx); err != nil {
 			return err
 		}
-		if err := t.openProbes(ctx); err != nil {
+		if err := a.openProbes(ctx); err != nil {
 			return err
 		}
 	}
-	if stores >= tiermove.WithEdges && t.Stores.Registers == nil && !t.onSQLite() {
-		return t.openCassandra(ctx)
+	if stores >= tiermove.WithEdges && a.Stores.Registers == nil && !a.onSQLite() {
+		return a.openCassandra(ctx)
 	}
 	return nil
 }

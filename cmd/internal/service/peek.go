@@ -100,7 +100,7 @@ type peeked interface {
 	Names(ctx context.Context, keys []int64) ([]ids.Entry, error)
 }
 
-// refusal makes the same checks as [OpenTier]. The configuration must match the migration record, and
+// refusal makes the same checks as [Assemble]. The configuration must match the migration record, and
 // [checkServable] and [tiers.CheckPlacement] must pass.
 func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, all []peeked) error {
 	record, err := migrate.Load(ctx, registry)

@@ -20,7 +20,7 @@ func TestMain(m *testing.M) { containers.Main(m) }
 
 func TestVerifySearchesAnotherRegionsRedis(t *testing.T) {
 	ctx, cfg, server := t.Context(), config.Default(), containers.StartRedis(t)
-	open := func(name string, redis ...string) *Tier {
+	open := func(name string, redis ...string) *Assembly {
 		dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
 		region := config.Region{Name: name, Postgres: []config.Secret{config.Secret(dsn)}, Redis: redis}
 		cfg.Regions = append(cfg.Regions, region)

@@ -16,32 +16,32 @@ import (
 )
 
 // addPeers registers the other regions at tier 5, without connecting to them.
-func (t *Tier) addPeers() {
-	t.opened.Push("other regions", func(ctx context.Context) error { return t.peers.Close(ctx, t.log) })
+func (a *Assembly) addPeers() {
+	a.opened.Push("other regions", func(ctx context.Context) error { return a.peers.Close(ctx, a.log) })
 	var log *slog.Logger // a command reports its errors itself
-	if t.options.Serve {
-		log = t.log
+	if a.options.Serve {
+		log = a.log
 	}
-	t.Stores.Regions = tier5.NewRegions(t.Region(), t.Config.RegionNames(), func(name string) *tier5.Peer {
-		if t.Config.Embedded {
-			return &tier5.Peer{Name: name, Open: func(ctx context.Context) (*tier5.Stores, error) { return t.embeddedPeer(ctx, name) }}
+	a.Stores.Regions = tier5.NewRegions(a.Region(), a.Config.RegionNames(), func(name string) *tier5.Peer {
+		if a.Config.Embedded {
+			return &tier5.Peer{Name: name, Open: func(ctx context.Context) (*tier5.Stores, error) { return a.embeddedPeer(ctx, name) }}
 		}
-		peer := t.peers.Add(name, t.openJoined)
+		peer := a.peers.Add(name, a.openJoined)
 		peer.Log = log
 		return peer
 	})
-	t.Stores.Regions.Log = log
+	a.Stores.Regions.Log = log
 }
 
 // embeddedPeer returns the stores of another region in this process. In a server, it waits while the regions are starting.
-func (t *Tier) embeddedPeer(ctx context.Context, name string) (*tier5.Stores, error) {
+func (a *Assembly) embeddedPeer(ctx context.Context, name string) (*tier5.Stores, error) {
 	for {
-		all := t.embedded.Load()
+		all := a.embedded.Load()
 		starting := all == nil || !all.started.Load()
-		if other := t.embeddedTier(name); other != nil {
+		if other := a.embeddedTier(name); other != nil {
 			return other.Region(), nil
 		}
-		if !t.options.Serve || !starting || retry.Sleep(ctx, 20*time.Millisecond) != nil {
+		if !a.options.Serve || !starting || retry.Sleep(ctx, 20*time.Millisecond) != nil {
 			return nil, likes.Errorf(likes.ErrUnavailable, "the embedded region %s %w", name, regionsync.ErrNotRunning)
 		}
 	}
@@ -49,8 +49,8 @@ func (t *Tier) embeddedPeer(ctx context.Context, name string) (*tier5.Stores, er
 
 // openJoined opens a region's databases, and fails if the region has not joined yet. Joining replaces the key
 // for hashing users, so a database opened earlier would keep the wrong key.
-func (t *Tier) openJoined(ctx context.Context, cfg config.Config) (*tier5.Stores, backends.CloseFunc, error) {
-	r, err := OpenStores(ctx, cfg, tiermove.Databases, t.log.With("peer", cfg.Region))
+func (a *Assembly) openJoined(ctx context.Context, cfg config.Config) (*tier5.Stores, backends.CloseFunc, error) {
+	r, err := OpenStores(ctx, cfg, tiermove.Databases, a.log.With("peer", cfg.Region))
 	if err != nil {
 		return nil, nil, err
 	}

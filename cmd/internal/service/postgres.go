@@ -8,18 +8,18 @@ import (
 	"likectl/pkg/config"
 )
 
-func (t *Tier) openPostgres(ctx context.Context) (err error) {
-	t.Stores, t.Postgres, err = t.opener().Postgres(ctx, backends.PostgresUse{
-		Side:     t.Side,
-		AnyTopic: t.options.anyTopic || t.options.ClosedTopic != "",
-		Starting: t.isServer() && !t.Placed,
-		Readmit:  t.readmit,
+func (a *Assembly) openPostgres(ctx context.Context) (err error) {
+	a.Stores, a.Postgres, err = a.opener().Postgres(ctx, backends.PostgresUse{
+		Side:     a.Side,
+		AnyTopic: a.options.anyTopic || a.options.ClosedTopic != "",
+		Starting: a.isServer() && !a.ForMigration,
+		Readmit:  a.readmit,
 	})
 	if err != nil {
 		return err
 	}
-	t.shared = t.Postgres[0]
-	t.Backend = fmt.Sprint(t.Stores.All)
+	a.shared = a.Postgres[0]
+	a.Backend = fmt.Sprint(a.Stores.All)
 	return nil
 }
 

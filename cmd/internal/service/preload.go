@@ -8,29 +8,29 @@ import (
 )
 
 // Records returns the table in which the tier keeps the text ids, visibility and counts of items.
-func (t *Tier) Records() *localcache.Records {
-	if t.records == nil && t.Tier != nil {
-		if cached, ok := t.Service.(preload.Counts); ok {
-			counts, _ := cached.Near()
-			t.records = counts.Records()
+func (a *Assembly) Records() *localcache.Records {
+	if a.records == nil && a.Tier != nil {
+		if cached, ok := a.Service.(preload.Counts); ok {
+			counts, _ := cached.LocalCache()
+			a.records = counts.Records()
 		}
 	}
-	if t.records == nil {
-		t.records = localcache.NewRecords(t.Config.Near.Items())
+	if a.records == nil {
+		a.records = localcache.NewRecords(a.Config.Near.Items())
 	}
-	return t.records
+	return a.records
 }
 
 // Preloader returns the loader of the API's pages. It returns nil for SQLite, where a statement costs no round trip.
-func (t *Tier) Preloader(guard *visibility.Guard) *preload.Loader {
-	sources := t.Sources()
+func (a *Assembly) Preloader(guard *visibility.Guard) *preload.Loader {
+	sources := a.Sources()
 	if sources == nil {
 		return nil
 	}
-	counts, _ := t.Service.(preload.Counts)
+	counts, _ := a.Service.(preload.Counts)
 	return preload.New(preload.Config{
-		Sources: sources, Home: t.Stores.HomeOf, Timeout: t.Config.HTTP.RequestTimeout, Journaled: func() bool { return allJournaled(t.Postgres) },
-		Text: t.Codec.Text, Names: t.dictionary, Guard: guard, Counts: counts, Records: t.Records(), Log: t.log,
+		Sources: sources, Home: a.Stores.HomeOf, Timeout: a.Config.HTTP.RequestTimeout, Journaled: func() bool { return allJournaled(a.Postgres) },
+		Text: a.Codec.Text, Names: a.dictionary, Guard: guard, Counts: counts, Records: a.Records(), Log: a.log,
 	})
 }
 

@@ -92,87 +92,87 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 }
 
 // followRules gives the tier the rules that its process must run with.
-func (t *Tier) followRules(ctx context.Context) error {
-	t.rulesGuessed = !t.Stores.Answered()
-	rec, err := t.lastRecorded(ctx)
+func (a *Assembly) followRules(ctx context.Context) error {
+	a.rulesGuessed = !a.Stores.Answered()
+	rec, err := a.lastRecorded(ctx)
 	switch {
 	case err != nil:
-	case t.options.Restore:
-		t.Base = t.Config
-	case t.isServer():
-		t.Base, err = rec.forServer(t.own, t.Config, &t.Record)
+	case a.options.Restore:
+		a.Base = a.Config
+	case a.isServer():
+		a.Base, err = rec.forServer(a.own, a.Config, &a.Record)
 	default:
-		t.Base = rec.forCommand(rec.withItemTypes(t.own, t.Config))
+		a.Base = rec.forCommand(rec.withItemTypes(a.own, a.Config))
 	}
 	if err != nil {
 		return err
 	}
-	t.following = t.isServer() && !t.isAPIServer() && (rec.HasRules() || t.rulesGuessed)
-	t.Config = t.Base
-	if t.Record.Active() && t.Record.IsDestination(t.Side) {
-		t.Config, err = tiermove.WithTargetRules(t.Base, &t.Record, t.isAPIServer())
+	a.following = a.isServer() && !a.isAPIServer() && (rec.HasRules() || a.rulesGuessed)
+	a.Config = a.Base
+	if a.Record.Active() && a.Record.IsDestination(a.Side) {
+		a.Config, err = tiermove.WithTargetRules(a.Base, &a.Record, a.isAPIServer())
 	}
-	if t.Record.Committed() {
-		t.Base = t.Config
+	if a.Record.Committed() {
+		a.Base = a.Config
 	}
 	return usageerr.Mark(err)
 }
 
 // isServer reports whether `likectl serve` has opened the tier. Commands can run a tier too, but register nothing then.
-func (t *Tier) isServer() bool { return t.options.Serve && t.options.Register }
+func (a *Assembly) isServer() bool { return a.options.Serve && a.options.Register }
 
-func (t *Tier) isAPIServer() bool { return t.isServer() && t.own.Has(config.RoleAPI) }
+func (a *Assembly) isAPIServer() bool { return a.isServer() && a.own.Has(config.RoleAPI) }
 
 func rulesHintIn(data string) string { return filepath.Join(data, "rules.last.json") }
 
 // SaveHints copies a migration's record and the rules to the data folder, for a start while the database is down.
-func (t *Tier) SaveHints(r *migrate.Record) {
+func (a *Assembly) SaveHints(r *migrate.Record) {
 	save := func(path string, value any) {
 		text, _ := json.Marshal(value)      // plain data
 		_ = os.WriteFile(path, text, 0o600) // at tier 1, the data folder may be read-only
 	}
-	save(rulesHintIn(t.Config.Data), t.Base.Rules())
-	save(HintIn(t.Config.Data), r)
+	save(rulesHintIn(a.Config.Data), a.Base.Rules())
+	save(HintIn(a.Config.Data), r)
 }
 
 // lastRecorded reads the recorded rules, or the data folder's copy if the database is down.
-func (t *Tier) lastRecorded(ctx context.Context) (rec recorded, _ error) {
-	if t.Stores.Answered() {
-		return readRecorded(ctx, t.Tables()[0])
+func (a *Assembly) lastRecorded(ctx context.Context) (rec recorded, _ error) {
+	if a.Stores.Answered() {
+		return readRecorded(ctx, a.Tables()[0])
 	}
 	var rules stored.Rules
-	text, _ := os.ReadFile(rulesHintIn(t.Config.Data)) // without it, the configuration decides until the database is back
+	text, _ := os.ReadFile(rulesHintIn(a.Config.Data)) // without it, the configuration decides until the database is back
 	if err := json.Unmarshal(text, &rules); err == nil {
 		rec.SetRules(rules)
 	}
 	return rec, nil
 }
 
-// RulesMayChange reports whether a server has to call [Tier.CheckRules].
-func (t *Tier) RulesMayChange() bool {
-	followsOthers := !t.onSQLite() && !t.Config.Has(config.RoleAPI)
-	return t.rulesGuessed || followsOthers
+// RulesMayChange reports whether a server has to call [Assembly.CheckRules].
+func (a *Assembly) RulesMayChange() bool {
+	followsOthers := !a.onSQLite() && !a.Config.Has(config.RoleAPI)
+	return a.rulesGuessed || followsOthers
 }
 
 // CheckRules returns [ErrRulesChanged] if the server would now be refused, or start with other rules than the tier has.
-func (t *Tier) CheckRules(ctx context.Context) error {
-	r, err := migrate.Load(ctx, t.Registry())
+func (a *Assembly) CheckRules(ctx context.Context) error {
+	r, err := migrate.Load(ctx, a.Registry())
 	if err != nil {
 		return err
 	}
-	rec, err := readRecorded(ctx, t.Tables()[0])
+	rec, err := readRecorded(ctx, a.Tables()[0])
 	if err != nil {
 		return err
 	}
-	next, err := rec.forServer(t.own, t.Base, &r)
+	next, err := rec.forServer(a.own, a.Base, &r)
 	if err != nil {
 		return errors.Join(ErrRulesChanged, err)
 	}
-	if t.own.Has(config.RoleAPI) {
+	if a.own.Has(config.RoleAPI) {
 		return nil
 	}
 
-	have := t.Config
+	have := a.Config
 	if r.Active() { // the instance follows the migration without reopening
 		added := tiermove.AddedPolicy(&r)
 		have = have.WithPolicy(have.Policy().Or(added))
@@ -188,35 +188,35 @@ func (t *Tier) CheckRules(ctx context.Context) error {
 }
 
 // reportRules logs the settings of a command or a worker that the store's rules have replaced.
-func (t *Tier) reportRules() {
-	keys := t.own.Rules().Overridden(t.Config.Rules())
-	if len(keys) > 0 && !t.isAPIServer() {
-		t.log.Warn("the configuration differs from the store's rules, which apply instead; to change them, start an API server with it", "keys", keys)
+func (a *Assembly) reportRules() {
+	keys := a.own.Rules().Overridden(a.Config.Rules())
+	if len(keys) > 0 && !a.isAPIServer() {
+		a.log.Warn("the configuration differs from the store's rules, which apply instead; to change them, start an API server with it", "keys", keys)
 	}
 }
 
 // RecordServer records the settings of a server that has started, and warns if they lift a recorded restriction. A worker
 // records only what the store lacks.
-func (t *Tier) RecordServer(ctx context.Context) error {
-	if t.rulesGuessed {
-		if err := t.CheckRules(ctx); err != nil {
+func (a *Assembly) RecordServer(ctx context.Context) error {
+	if a.rulesGuessed {
+		if err := a.CheckRules(ctx); err != nil {
 			return err
 		}
 	}
-	if !t.Config.Has(config.RoleAPI) {
-		p, err := stored.Read(ctx, t.Tables()[0])
+	if !a.Config.Has(config.RoleAPI) {
+		p, err := stored.Read(ctx, a.Tables()[0])
 		if err != nil || p.Tier != 0 {
 			return err
 		}
-		return t.RecordProfile(ctx)
+		return a.RecordProfile(ctx)
 	}
-	defer t.local.setsRules.Store(true)
-	earlier, err := t.ReplaceRules(ctx, t.Base.Rules())
-	if err == nil && !t.onSQLite() {
-		err = t.Tables()[0].SetNote(ctx, rulesWriterNote, digestOf(t.Base.Rules()))
+	defer a.local.setsRules.Store(true)
+	earlier, err := a.ReplaceRules(ctx, a.Base.Rules())
+	if err == nil && !a.onSQLite() {
+		err = a.Tables()[0].SetNote(ctx, rulesWriterNote, digestOf(a.Base.Rules()))
 	}
-	if keys := t.Base.Lifts(earlier); len(keys) > 0 {
-		t.log.Warn("this configuration turns off or loosens settings that the store had", "keys", keys)
+	if keys := a.Base.Lifts(earlier); len(keys) > 0 {
+		a.log.Warn("this configuration turns off or loosens settings that the store had", "keys", keys)
 	}
 	return err
 }

@@ -20,21 +20,21 @@ func redisTimeout(cfg config.Config) time.Duration {
 	return cfg.Redis.Timeout
 }
 
-func (t *Tier) openCache(ctx context.Context) (err error) {
-	if len(t.Config.Redis.Addrs) == 0 {
-		err = t.local.startRedis(ctx)
-	} else if t.options.Serve {
-		err = t.local.outdateCache(ctx)
+func (a *Assembly) openCache(ctx context.Context) (err error) {
+	if len(a.Config.Redis.Addrs) == 0 {
+		err = a.local.startRedis(ctx)
+	} else if a.options.Serve {
+		err = a.local.outdateCache(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	use := backends.RedisUse{Side: t.Side, Identity: t.Identity, First: t.shared}
-	t.Stores.Cache, err = t.opener().Cache(ctx, use, t.local.redis)
+	use := backends.RedisUse{Side: a.Side, Identity: a.Identity, First: a.shared}
+	a.Stores.Cache, err = a.opener().Cache(ctx, use, a.local.redis)
 	if err != nil {
 		return err
 	}
-	t.Stores.Filters, err = t.opener().Filters(ctx, use)
+	a.Stores.Filters, err = a.opener().Filters(ctx, use)
 	return err
 }
 

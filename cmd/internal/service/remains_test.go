@@ -13,10 +13,10 @@ import (
 func TestAReceiptNamesTheLogInTheDataFolder(t *testing.T) {
 	cfg := config.Default()
 	cfg.Data = t.TempDir()
-	tier := newTier(cfg, Options{})
-	require.Zero(t, tier.newRemains().InLog(t.Context()))
-	require.NoError(t, os.Mkdir(filepath.Join(tier.Config.Data, logFolder), 0o700))
-	found := tier.newRemains().InLog(t.Context())
+	assembly := newAssembly(cfg, Options{})
+	require.Zero(t, assembly.newRemains().InLog(t.Context()))
+	require.NoError(t, os.Mkdir(filepath.Join(assembly.Config.Data, logFolder), 0o700))
+	found := assembly.newRemains().InLog(t.Context())
 	require.Contains(t, found.Remains, "in the data folder's log")
-	require.Equal(t, tier.Config.Kafka.Retention, found.AtMost)
+	require.Equal(t, assembly.Config.Kafka.Retention, found.AtMost)
 }

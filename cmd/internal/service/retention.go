@@ -28,15 +28,15 @@ func logRetention(ctx context.Context, cfg config.Config) time.Duration {
 
 // backupLimit returns the time within which a backup must finish. A receipt promises that no backup has its user after
 // erase.backup_retention. From tier 4 on, a backup also needs the votes that are logged while it runs.
-func (t *Tier) backupLimit(ctx context.Context) forecast.Limit {
+func (a *Assembly) backupLimit(ctx context.Context) forecast.Limit {
 	limit := forecast.Limit{
-		Time: t.Config.Erase.BackupRetention, Name: "erase.backup_retention",
+		Time: a.Config.Erase.BackupRetention, Name: "erase.backup_retention",
 		Advice: "back up with the databases' own tools instead (docs/backup.md), or raise that retention",
 	}
-	if t.Stores.Registers == nil || len(t.Rules().Groups) == 0 {
+	if a.Stores.Registers == nil || len(a.Rules().Groups) == 0 {
 		return limit
 	}
-	if kept := logRetention(ctx, t.Config); kept > 0 && kept < limit.Time {
+	if kept := logRetention(ctx, a.Config); kept > 0 && kept < limit.Time {
 		limit.Time, limit.Name = kept, "the log's retention"
 	}
 	return limit

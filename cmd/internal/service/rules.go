@@ -16,18 +16,18 @@ import (
 )
 
 // Writer returns the write path for requests and imports.
-func (t *Tier) Writer() *writerules.Writer {
-	w, merges := t.Rules(), t.ItemMerges()
+func (a *Assembly) Writer() *writerules.Writer {
+	w, merges := a.Rules(), a.ItemMerges()
 	w.Merged, w.MergedUsers = merges.Merged, merges.MergedUsers
 	return w
 }
 
 // Conflicts returns the check with which a reconcile finds conflicting votes in exclusive groups.
-func (t *Tier) Conflicts() writerules.Conflicts {
-	w := t.Rules()
-	clears := &agreedClears{t: t, next: w.Next}
+func (a *Assembly) Conflicts() writerules.Conflicts {
+	w := a.Rules()
+	clears := &agreedClears{assembly: a, next: w.Next}
 	w.Next = clears.apply
-	return writerules.Conflicts{Writer: w, Walker: t.Walker, Barrier: t.backlogs.AwaitLocal}
+	return writerules.Conflicts{Writer: w, Walker: a.Walker, Barrier: a.backlogs.AwaitLocal}
 }
 
 // APICounters returns the counters that the API exposes.
@@ -36,27 +36,27 @@ func APICounters(cfg config.Config) (all []httpapi.Counter) {
 }
 
 // Apply applies replays, subject to the same rules as other writes.
-func (t *Tier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
-	return t.Writer().Apply(ctx, ms)
+func (a *Assembly) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
+	return a.Writer().Apply(ctx, ms)
 }
 
 // FollowMerges implements [store.Inspector].
-func (t *Tier) FollowMerges(ctx context.Context, edges []likes.Edge) ([]likes.Edge, error) {
-	return t.Writer().FollowMerges(ctx, edges)
+func (a *Assembly) FollowMerges(ctx context.Context, edges []likes.Edge) ([]likes.Edge, error) {
+	return a.Writer().FollowMerges(ctx, edges)
 }
 
 // Now implements [store.Inspector].
-func (t *Tier) Now(ctx context.Context) (time.Time, error) { return t.Store.Now(ctx) }
+func (a *Assembly) Now(ctx context.Context) (time.Time, error) { return a.Store.Now(ctx) }
 
 // Checkpoints returns the place where a full reconciliation saves its position.
-func (t *Tier) Checkpoints() *reconcile.Checkpoints {
-	return &reconcile.Checkpoints{Notes: t.Tables()[0], Tier: t.Config.Tier, Epochs: t.databaseEpochs}
+func (a *Assembly) Checkpoints() *reconcile.Checkpoints {
+	return &reconcile.Checkpoints{Notes: a.Tables()[0], Tier: a.Config.Tier, Epochs: a.databaseEpochs}
 }
 
-func (t *Tier) databaseEpochs(ctx context.Context) ([]likes.Epoch, error) {
-	epochs := make([]likes.Epoch, len(t.Stores.Databases))
-	for i, db := range t.Stores.Databases {
-		snap, err := db.ReadCounts(ctx, store.CountQuery{Topic: t.Config.Kafka.Topic})
+func (a *Assembly) databaseEpochs(ctx context.Context) ([]likes.Epoch, error) {
+	epochs := make([]likes.Epoch, len(a.Stores.Databases))
+	for i, db := range a.Stores.Databases {
+		snap, err := db.ReadCounts(ctx, store.CountQuery{Topic: a.Config.Kafka.Topic})
 		if err != nil {
 			return nil, err
 		}
@@ -66,11 +66,11 @@ func (t *Tier) databaseEpochs(ctx context.Context) ([]likes.Epoch, error) {
 }
 
 // Reconcile compares counters with their edges. It skips the cache, which only a running server can check.
-func (t *Tier) Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
-	c.Votes, c.IDs = t.Conflicts(), t.ScanIDs
-	c.Checkpoints = t.Checkpoints()
-	c.Uncache = t.Uncache
-	walk, err := reconcile.New(t.Auditor, c, found)
+func (a *Assembly) Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
+	c.Votes, c.IDs = a.Conflicts(), a.ScanIDs
+	c.Checkpoints = a.Checkpoints()
+	c.Uncache = a.Uncache
+	walk, err := reconcile.New(a.Auditor, c, found)
 	if err != nil {
 		return reconcile.Summary{}, err
 	}
@@ -81,8 +81,8 @@ func (t *Tier) Reconcile(ctx context.Context, c reconcile.Config, at func(checke
 		}
 	})
 	sum, err := walk.Run(ctx)
-	if t.Config.Needs().Cache {
+	if a.Config.Needs().Cache {
 		sum.Cache.Skipped = max(int(sum.Checked), len(c.Keys))
 	}
-	return sum, errors.Join(err, reporting.Close(context.WithoutCancel(ctx), t.log))
+	return sum, errors.Join(err, reporting.Close(context.WithoutCancel(ctx), a.log))
 }

@@ -10,14 +10,14 @@ import (
 // A copy of a database has its original's migration record, whose files lead back to the original.
 
 // movedConfig is [tiermove.MovedConfig], but treats a file that names another database like a missing one.
-func (t *Tier) movedConfig(ctx context.Context, own config.Config) (config.Config, error) {
-	moved, err := tiermove.MovedConfig(own, &t.Record, t.options.Serve)
-	if err != nil || !t.Stores.Answered() { // the record is then this data folder's own
+func (a *Assembly) movedConfig(ctx context.Context, own config.Config) (config.Config, error) {
+	moved, err := tiermove.MovedConfig(own, &a.Record, a.options.Serve)
+	if err != nil || !a.Stores.Answered() { // the record is then this data folder's own
 		return moved, err
 	}
-	side := tiermove.OpenSides(own, &t.Record)[0]
-	err = tiermove.RequireSameDatabase(ctx, t.shared, t.Config, moved, side)
-	needsFile := t.options.Serve || side.Needs().Registers || own.Postgres.DSN == ""
+	side := tiermove.OpenSides(own, &a.Record)[0]
+	err = tiermove.RequireSameDatabase(ctx, a.shared, a.Config, moved, side)
+	needsFile := a.options.Serve || side.Needs().Registers || own.Postgres.DSN == ""
 	if err == nil || needsFile {
 		return moved, err
 	}

@@ -28,12 +28,12 @@ func TestACopysRollbackKeepsTheOriginalsKeyspace(t *testing.T) {
 		cfg := config.Default()
 		cfg.Tier = 3
 		cfg.Postgres.DSN = dsn
-		tier, err := OpenStores(ctx, cfg, tiermove.Databases, nil)
+		assembly, err := OpenStores(ctx, cfg, tiermove.Databases, nil)
 		require.NoError(t, err)
-		defer func() { require.NoError(t, tier.Close(ctx)) }()
-		tier.Tier = new(tiers.Tier) // the last step needs only the stores
-		record := &migrate.Record{Route: []migrate.Side{tier.Side, target}, Step: migrate.Aborting}
-		return tier.AsSide().Move(cfg, record, nil).Retire(ctx, nil, migrate.Target)
+		defer func() { require.NoError(t, assembly.Close(ctx)) }()
+		assembly.Tier = new(tiers.Tier) // the last step needs only the stores
+		record := &migrate.Record{Route: []migrate.Side{assembly.Side, target}, Step: migrate.Aborting}
+		return assembly.AsSide().Move(cfg, record, nil).Retire(ctx, nil, migrate.Target)
 	}
 	require.ErrorContains(t, rollBackIn(newDatabase(t)), "names another database")
 	require.ErrorContains(t, rollBackIn(original+"&connect_timeout=60"), edgeStore, "the original goes on to Cassandra, under any DSN")

@@ -15,29 +15,29 @@ import (
 // LoadSecret loads the secret from the data folder, or creates it there. It fails if the other instances use a different
 // secret. If adopt is true, or if theirs is auth.second_secret, it registers this secret for all instances instead.
 // If the database is down, the comparison is made once the database responds.
-func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
-	if datadir.SecretOverridden(t.Config.Data) && t.Config.Auth.Second() == nil {
-		t.log.Warn("LIKECTL_SECRET differs from the secret in the data folder, whose tokens and receipts are no longer accepted", "file", datadir.SecretIn(t.Config.Data))
+func (a *Assembly) LoadSecret(ctx context.Context, adopt bool) error {
+	if datadir.SecretOverridden(a.Config.Data) && a.Config.Auth.Second() == nil {
+		a.log.Warn("LIKECTL_SECRET differs from the secret in the data folder, whose tokens and receipts are no longer accepted", "file", datadir.SecretIn(a.Config.Data))
 	}
-	if t.onSQLite() {
+	if a.onSQLite() {
 		return nil // an embedded store has already loaded its secret
 	}
-	_, err := datadir.LoadSecret(t.Config.Data)
+	_, err := datadir.LoadSecret(a.Config.Data)
 	missing := errors.Is(err, fs.ErrNotExist)
-	if missing && !t.Stores.Answered() {
+	if missing && !a.Stores.Answered() {
 		return likes.Errorf(likes.ErrUnavailable, "%s does not respond, and there is no secret in %s: a new one might differ from that of the other instances; nothing was "+
 			"served; set LIKECTL_SECRET to theirs, copy the file from a running instance, or start this one when the database is back",
-			t.Backend, datadir.SecretIn(t.Config.Data))
+			a.Backend, datadir.SecretIn(a.Config.Data))
 	}
-	if t.Secret, err = datadir.Secret(t.Config.Data); err != nil {
+	if a.Secret, err = datadir.Secret(a.Config.Data); err != nil {
 		return err
 	}
 	if missing {
-		t.log.Warn("made a new secret; instances on the same database need a copy of it, or the same in LIKECTL_SECRET", "file", datadir.SecretIn(t.Config.Data))
+		a.log.Warn("made a new secret; instances on the same database need a copy of it, or the same in LIKECTL_SECRET", "file", datadir.SecretIn(a.Config.Data))
 	}
-	return t.WhenAnswered(ctx, func(ctx context.Context) error {
-		replace := adopt || t.storeHasSecondSecret(ctx)
-		return t.claimSecret(ctx, replace, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
+	return a.WhenAnswered(ctx, func(ctx context.Context) error {
+		replace := adopt || a.storeHasSecondSecret(ctx)
+		return a.claimSecret(ctx, replace, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
 			"copy the file from a running instance; to rotate the secret, set auth.second_secret to theirs; "+
 			"or, to invalidate all tokens, start this one with --adopt-secret and give the others a copy; "+
 			"if the data folder does not outlast a restart, first set LIKECTL_SECRET to the output of `openssl rand -hex 32`")
@@ -45,36 +45,36 @@ func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
 }
 
 // storeHasSecondSecret reports whether auth.second_secret is the registered secret, or has become it in a store that had none.
-func (t *Tier) storeHasSecondSecret(ctx context.Context) bool {
-	second := t.Config.Auth.Second()
+func (a *Assembly) storeHasSecondSecret(ctx context.Context) bool {
+	second := a.Config.Auth.Second()
 	if second == nil {
 		return false
 	}
-	err := retry.Do(ctx, func() error { return t.shared.ClaimSecret(ctx, datadir.Fingerprint(second), false) })
+	err := retry.Do(ctx, func() error { return a.shared.ClaimSecret(ctx, datadir.Fingerprint(second), false) })
 	return err == nil
 }
 
-func (t *Tier) claimSecret(ctx context.Context, adopt bool, advice string) error {
+func (a *Assembly) claimSecret(ctx context.Context, adopt bool, advice string) error {
 	// Retry, because a database is often slow while many instances start.
-	err := retry.Do(ctx, func() error { return t.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), adopt) })
+	err := retry.Do(ctx, func() error { return a.shared.ClaimSecret(ctx, datadir.Fingerprint(a.Secret), adopt) })
 	if errors.Is(err, postgres.ErrOtherSecret) {
-		return usageerr.Errorf("%s: %w than %s, so %s", t.Backend, err, datadir.SecretSource(t.Config.Data), advice)
+		return usageerr.Errorf("%s: %w than %s, so %s", a.Backend, err, datadir.SecretSource(a.Config.Data), advice)
 	}
 	return err
 }
 
 // RequireSecret loads the secret and checks that the store's instances use it. It never creates one.
-func (t *Tier) RequireSecret(ctx context.Context) error {
-	if t.onSQLite() {
+func (a *Assembly) RequireSecret(ctx context.Context) error {
+	if a.onSQLite() {
 		return nil // an embedded store has already loaded its secret
 	}
-	secret, err := datadir.LoadSecret(t.Config.Data)
+	secret, err := datadir.LoadSecret(a.Config.Data)
 	if errors.Is(err, fs.ErrNotExist) {
-		return usageerr.Errorf("receipts are signed with the secret of the instances on %s: %w", t.Backend, err)
+		return usageerr.Errorf("receipts are signed with the secret of the instances on %s: %w", a.Backend, err)
 	}
 	if err != nil {
 		return err
 	}
-	t.Secret = secret
-	return t.claimSecret(ctx, false, "receipts would fail verification; set --data to the data folder of an instance, or LIKECTL_SECRET to its secret")
+	a.Secret = secret
+	return a.claimSecret(ctx, false, "receipts would fail verification; set --data to the data folder of an instance, or LIKECTL_SECRET to its secret")
 }

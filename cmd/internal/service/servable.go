@@ -29,11 +29,11 @@ func checkServable(ctx context.Context, cfg config.Config, serves bool, db table
 	return servable.Check(ctx, servable.Store{Tables: db, Instances: registry}, processOf(cfg, serves, &r))
 }
 
-func (t *Tier) checkServable(ctx context.Context) error {
-	if t.options.Restore || t.Placed { // they fill the store
+func (a *Assembly) checkServable(ctx context.Context) error {
+	if a.options.Restore || a.ForMigration { // they fill the store
 		return nil
 	}
-	return checkServable(ctx, t.Config, t.options.Serve, t.Tables()[0], t.Registry())
+	return checkServable(ctx, a.Config, a.options.Serve, a.Tables()[0], a.Registry())
 }
 
 // processOf describes a process to [servable.Check]. A migrated store chooses its own tier, and a data folder can serve
@@ -64,8 +64,8 @@ func checkHandover(ctx context.Context, cfg config.Config, db tables.Store, r *m
 }
 
 // readmit repeats the checks of a start after the first database has restarted or failed over.
-func (t *Tier) readmit(ctx context.Context, db tables.Store, registry migrate.Registry) error {
-	followed := t.Migration()
+func (a *Assembly) readmit(ctx context.Context, db tables.Store, registry migrate.Registry) error {
+	followed := a.Migration()
 	awaitsHandover := followed.MovesStores() && (followed.Mixed() || followed.Open()[0].Embedded)
 	if awaitsHandover {
 		return nil
@@ -74,13 +74,13 @@ func (t *Tier) readmit(ctx context.Context, db tables.Store, registry migrate.Re
 	if err != nil {
 		return err
 	}
-	if err := checkHandover(ctx, t.Config, db, &r); err != nil {
+	if err := checkHandover(ctx, a.Config, db, &r); err != nil {
 		return err
 	}
 
 	// The list of instances is as old as the database, so it is left out.
-	p := processOf(t.Config, true, &r)
-	p.Identity = t.Identity()
+	p := processOf(a.Config, true, &r)
+	p.Identity = a.Identity()
 	if err := servable.Check(ctx, servable.Store{Tables: db}, p); err != nil {
 		return err
 	}
@@ -95,57 +95,57 @@ func (t *Tier) readmit(ctx context.Context, db tables.Store, registry migrate.Re
 
 // CheckStart is the last check of a server's start, once the instance is listed. It refuses a tier that would miss
 // acknowledged likes, and notices an instance of another tier that has started at the same time.
-func (t *Tier) CheckStart(ctx context.Context) error {
-	if err := t.checkSpoolIsRead(ctx); err != nil {
+func (a *Assembly) CheckStart(ctx context.Context) error {
+	if err := a.checkSpoolIsRead(ctx); err != nil {
 		return err
 	}
-	if !t.Stores.Answered() {
+	if !a.Stores.Answered() {
 		return nil
 	}
-	if t.onSQLite() {
-		return t.checkLogIsRead(ctx)
+	if a.onSQLite() {
+		return a.checkLogIsRead(ctx)
 	}
-	if err := backends.RefuseLostTopics(ctx, t.Config, t.shared); err != nil {
+	if err := backends.RefuseLostTopics(ctx, a.Config, a.shared); err != nil {
 		return err
 	}
-	return t.checkServable(ctx)
+	return a.checkServable(ctx)
 }
 
 // checkSpoolIsRead refuses tier 1 in a data folder whose spool has operations.
-func (t *Tier) checkSpoolIsRead(ctx context.Context) error {
-	if t.Config.Needs().Cache || t.Migration().Active() { // the migration's other tier reads it
+func (a *Assembly) checkSpoolIsRead(ctx context.Context) error {
+	if a.Config.Needs().Cache || a.Migration().Active() { // the migration's other tier reads it
 		return nil
 	}
-	waiting, err := t.Spooled(ctx)
+	waiting, err := a.Spooled(ctx)
 	if err != nil || waiting == 0 {
 		return err
 	}
 	return usageerr.Errorf("the spool in %s has acknowledged operations (%d), which tier 1 would miss; they are kept; run `%s`, or the server "+
-		"that has left them, until likectl_spool_operations is 0; or serve another folder with --data", t.Config.Data, waiting, t.serveAt(2))
+		"that has left them, until likectl_spool_operations is 0; or serve another folder with --data", a.Config.Data, waiting, a.serveAt(2))
 }
 
 // checkLogIsRead refuses an embedded tier without a log, if the start could not apply the log that tier 3 has left.
-func (t *Tier) checkLogIsRead(ctx context.Context) error {
-	if t.Config.Needs().Log || t.Migration().Active() {
+func (a *Assembly) checkLogIsRead(ctx context.Context) error {
+	if a.Config.Needs().Log || a.Migration().Active() {
 		return nil
 	}
-	topic, ends, err := t.logEnds(ctx)
+	topic, ends, err := a.logEnds(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot tell whether acknowledged operations wait in the data folder's log; nothing was changed: %w", err)
 	}
-	waiting, err := t.backlogs.InLog(ctx, topic, ends)
+	waiting, err := a.backlogs.InLog(ctx, topic, ends)
 	if err != nil || waiting == 0 {
 		return err
 	}
 	return usageerr.Errorf("the log of tier 3 has acknowledged operations (%d), which tier %d would miss; they are kept; run `%s`, configured as it was, "+
-		"until likectl_log_lag_records stays at 0", waiting, t.Config.Tier, t.serveAt(logTier))
+		"until likectl_log_lag_records stays at 0", waiting, a.Config.Tier, a.serveAt(logTier))
 }
 
 // serveAt returns the command that serves the same likes at another tier. A migrated service has to be moved there.
-func (t *Tier) serveAt(tier int) string {
-	cfg := t.Config
+func (a *Assembly) serveAt(tier int) string {
+	cfg := a.Config
 	name := fmt.Sprintf("likectl serve --tier %d", tier)
-	if t.Migration().Exists() {
+	if a.Migration().Exists() {
 		name = fmt.Sprintf("likectl migrate --to %d --execute", tier)
 	}
 	if cfg.Postgres.DSN != "" || cfg.File() != "" {

@@ -28,9 +28,9 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		return nil, nil, nil, usageerr.Errorf("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
 	}
 
-	t := newTier(cfg, Options{})
+	a := newAssembly(cfg, Options{})
 	m = &slots.Mover{Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes}
-	defer func() { _, err = t.OrClose(ctx, err) }()
+	defer func() { _, err = a.OrClose(ctx, err) }()
 	var first *postgres.Store
 	for i, dsn := range cfg.Postgres.DSNs() {
 		// Leave Cached off: the rows that a move writes are not in any cache.
@@ -41,7 +41,7 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		if err != nil {
 			return nil, nil, nil, fmt.Errorf("database %d: %w", i, Unreached(cfg, err))
 		}
-		t.opened.Push("postgres", func(ctx context.Context) error { return backends.CloseWithin(ctx, db.Close) })
+		a.opened.Push("postgres", func(ctx context.Context) error { return backends.CloseWithin(ctx, db.Close) })
 		if i == 0 {
 			m.First, first = db, db
 		}
@@ -49,7 +49,7 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		names = append(names, db.String())
 	}
 	if !log {
-		return m, names, t.Close, nil
+		return m, names, a.Close, nil
 	}
 
 	if err := checkMayMoveSlots(ctx, cfg, first, m); err != nil {
@@ -59,9 +59,9 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	t.opened.Push("kafka", func(context.Context) error { return l.Close() })
+	a.opened.Push("kafka", func(context.Context) error { return l.Close() })
 	m.Log = l
-	return m, names, t.Close, nil
+	return m, names, a.Close, nil
 }
 
 // checkMayMoveSlots fails if the service is not in a state in which m can safely move slots.
@@ -119,11 +119,11 @@ func CheckRegions(ctx context.Context, m *slots.Mover, cfg config.Config) error 
 		if err != nil {
 			return usageerr.Errorf("%v; nothing was changed", err)
 		}
-		t, err := OpenStores(ctx, other, tiermove.Databases, nil)
+		a, err := OpenStores(ctx, other, tiermove.Databases, nil)
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(migrate.RequireReady(ctx, t.Registry(), cfg.Regions[cfg.RegionNumber()]), t.Close(ctx)); err != nil {
+		if err := errors.Join(migrate.RequireReady(ctx, a.Registry(), cfg.Regions[cfg.RegionNumber()]), a.Close(ctx)); err != nil {
 			return usageerr.Mark(fmt.Errorf("region %s: %w", name, err))
 		}
 	}

@@ -27,12 +27,12 @@ func Substitutes(cfg config.Config) (names []string) {
 }
 
 // Architecture says what the tier runs on. Its contract names the servers of production, which an embedded tier lacks.
-func (t *Tier) Architecture() string {
-	if t.Config.Postgres.DSN != "" {
-		return t.Service.Contract().Name
+func (a *Assembly) Architecture() string {
+	if a.Config.Postgres.DSN != "" {
+		return a.Service.Contract().Name
 	}
 	const database = "embedded SQLite"
-	names := Substitutes(t.Config)
+	names := Substitutes(a.Config)
 	switch len(names) {
 	case 0:
 		return database

@@ -24,11 +24,11 @@ import (
 	"likectl/tiers"
 )
 
-// Tier is an open tier together with its stores. A Tier returned by [OpenStores] has only the stores.
-type Tier struct {
+// Assembly is an open tier together with its stores. A Assembly returned by [OpenStores] has only the stores.
+type Assembly struct {
 	*tiers.Tier
 	settings.Databases
-	// Secret is the key that signs tokens. For a service on Postgres, [Tier.LoadSecret] sets it.
+	// Secret is the key that signs tokens. For a service on Postgres, [Assembly.LoadSecret] sets it.
 	Secret []byte
 	// Backend says in a few words where the data is.
 	Backend string
@@ -60,33 +60,33 @@ type Tier struct {
 	records    *localcache.Records
 }
 
-func newTier(cfg config.Config, o Options) *Tier {
+func newAssembly(cfg config.Config, o Options) *Assembly {
 	cfg.Redis.Timeout = redisTimeout(cfg)
-	t := &Tier{Databases: settings.Databases{Config: cfg}, Base: cfg, Side: tiermove.SideOf(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
-	t.peers = backends.Peers{Config: &t.Config, Stores: &t.Stores}
-	return t
+	a := &Assembly{Databases: settings.Databases{Config: cfg}, Base: cfg, Side: tiermove.SideOf(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
+	a.peers = backends.Peers{Config: &a.Config, Stores: &a.Stores}
+	return a
 }
 
 // onSQLite reports whether the store is embedded. The databases must be open.
-func (t *Tier) onSQLite() bool { return t.Stores.Engine == tiers.SQLite }
+func (a *Assembly) onSQLite() bool { return a.Stores.Engine == tiers.SQLite }
 
 // Close drains the write path and closes the stores.
-func (t *Tier) Close(ctx context.Context) error {
-	return errors.Join(t.offline.Close(ctx, t.log), t.opened.Close(ctx, t.log))
+func (a *Assembly) Close(ctx context.Context) error {
+	return errors.Join(a.offline.Close(ctx, a.log), a.opened.Close(ctx, a.log))
 }
 
 // OrClose returns the tier if err is nil. Otherwise it closes the tier.
-func (t *Tier) OrClose(ctx context.Context, err error) (*Tier, error) {
+func (a *Assembly) OrClose(ctx context.Context, err error) (*Assembly, error) {
 	if err != nil {
-		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+		return nil, errors.Join(err, a.Close(context.WithoutCancel(ctx)))
 	}
-	return t, nil
+	return a, nil
 }
 
 // UserHash returns the hash that identifies a user in logs.
-func (t *Tier) UserHash(u likes.UserID) string {
-	if !t.Stores.Answered() {
+func (a *Assembly) UserHash(u likes.UserID) string {
+	if !a.Stores.Answered() {
 		return "unknown"
 	}
-	return t.Stores.All.HashUser(u).String()
+	return a.Stores.All.HashUser(u).String()
 }

@@ -15,26 +15,26 @@ import (
 	"likectl/pkg/store/postgres"
 )
 
-func (t *Tier) topicUser(ctx context.Context) (backends.TopicUser, error) {
-	if t.Identity() == "" || !t.Stores.Answered() || len(t.Config.Kafka.Addrs) == 0 {
+func (a *Assembly) topicUser(ctx context.Context) (backends.TopicUser, error) {
+	if a.Identity() == "" || !a.Stores.Answered() || len(a.Config.Kafka.Addrs) == 0 {
 		return backends.TopicUser{}, nil
 	}
-	return backends.ReadTopicUser(ctx, t.Stores.Databases[0], t.Identity(), t.Config.Kafka.Topic)
+	return backends.ReadTopicUser(ctx, a.Stores.Databases[0], a.Identity(), a.Config.Kafka.Topic)
 }
 
 // confirmTopic is for a tier that has opened its log while the first database was down.
-func (t *Tier) confirmTopic(ctx context.Context) error {
-	if !t.Config.Needs().Log {
+func (a *Assembly) confirmTopic(ctx context.Context) error {
+	if !a.Config.Needs().Log {
 		return nil
 	}
-	if err := t.identify(ctx); err != nil {
+	if err := a.identify(ctx); err != nil {
 		return err
 	}
-	user, err := t.topicUser(ctx)
+	user, err := a.topicUser(ctx)
 	if err != nil {
 		return err
 	}
-	if err := user.Check(ctx, t.Config.Kafka.Store()); errors.Is(err, likes.ErrInvalid) {
+	if err := user.Check(ctx, a.Config.Kafka.Store()); errors.Is(err, likes.ErrInvalid) {
 		return err
 	}
 	return nil
@@ -45,8 +45,8 @@ func AdoptTopic(ctx context.Context, cfg config.Config) error {
 	if !cfg.Needs().Log {
 		return usageerr.Errorf("tier %d has no topic; nothing was changed; give the service's configuration with -c", cfg.Tier)
 	}
-	return withDatabases(ctx, cfg, Options{}, func(t *Tier) error {
-		return backends.TopicClaim{Adopted: cfg.Kafka.Topic, AdoptedAt: time.Now().UTC()}.Save(ctx, t.Tables()[0])
+	return withDatabases(ctx, cfg, Options{}, func(a *Assembly) error {
+		return backends.TopicClaim{Adopted: cfg.Kafka.Topic, AdoptedAt: time.Now().UTC()}.Save(ctx, a.Tables()[0])
 	})
 }
 

@@ -11,39 +11,39 @@ import (
 )
 
 // transfer returns the SQL databases, which hold the catalog and the tallies at every tier.
-func (t *Tier) transfer() store.Transfer {
-	return t.Stores.All
+func (a *Assembly) transfer() store.Transfer {
+	return a.Stores.All
 }
 
 // Contents implements [store.Transfer].
-func (t *Tier) Contents(ctx context.Context) (store.Contents, error) {
-	return t.transfer().Contents(ctx)
+func (a *Assembly) Contents(ctx context.Context) (store.Contents, error) {
+	return a.transfer().Contents(ctx)
 }
 
 // SetStartingTotals implements [store.Transfer]. If an item has been merged, its total is also forwarded to the target of the
 // merge, in this region only.
-func (t *Tier) SetStartingTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
-	changed, err := t.setTotals(ctx, totals)
+func (a *Assembly) SetStartingTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
+	changed, err := a.setTotals(ctx, totals)
 	if err != nil {
 		return changed, err
 	}
-	merges := t.ItemMerges()
+	merges := a.ItemMerges()
 	merges.SetTotal = func(ctx context.Context, total store.StartingTotal) error {
-		_, err := t.setTotals(ctx, []store.StartingTotal{total})
+		_, err := a.setTotals(ctx, []store.StartingTotal{total})
 		return err
 	}
 	return changed, merges.ForwardTotals(ctx, totals)
 }
 
 // setTotals writes starting totals directly to the databases, and then corrects the cached counts.
-func (t *Tier) setTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
-	changed, err := t.transfer().SetStartingTotals(ctx, totals)
-	if err != nil || t.Cache == nil {
+func (a *Assembly) setTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
+	changed, err := a.transfer().SetStartingTotals(ctx, totals)
+	if err != nil || a.Cache == nil {
 		return changed, err
 	}
 	keys := tables.Map(totals, func(total store.StartingTotal) store.Key { return total.Key })
 	for part := range slices.Chunk(keys, likes.MaxRead) {
-		cached, err := t.Cache.Compare(ctx, part, false)
+		cached, err := a.Cache.Compare(ctx, part, false)
 		if err == nil && cached.Skipped > 0 {
 			err = errors.New("the cache is down")
 		}

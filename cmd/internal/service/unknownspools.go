@@ -11,11 +11,11 @@ import (
 )
 
 // UnknownSpools is [migrate.UnknownSpools] for this installation.
-func (in *Installation) UnknownSpools(ctx context.Context) ([]migrate.Member, error) {
-	if in.Tier != nil {
-		return migrate.UnknownSpools(ctx, in.Tier.Registry())
+func (s *Service) UnknownSpools(ctx context.Context) ([]migrate.Member, error) {
+	if s.Assembly != nil {
+		return migrate.UnknownSpools(ctx, s.Assembly.Registry())
 	}
-	status, err := in.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
+	status, err := s.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
 	return status.UnknownSpools, err
 }
 

@@ -65,7 +65,7 @@ func Rows(d tables.Databases, t *tables.Table, limit int, f func(context.Context
 	}
 	samples := tables.Map(d.Stores, func(s tables.Store) Sample { return SampleOf(s, t) })
 	return Keyed(t.Name, samples, func(ctx context.Context, k Keys, sum *Totals) (*tables.Row, error) {
-		owned := func(r tables.Row) bool { return t.Home != tables.BySlot || d.Slots.Cluster(t.ItemOf(r)) == k.Source }
+		owned := func(r tables.Row) bool { return t.Home != tables.BySlot || d.Slots.Database(t.ItemOf(r)) == k.Source }
 		rows, next, err := t.Pages(d.Stores[k.Source], k.Last, limit).Where(owned)(ctx, k.After)
 		if sum.Rows += int64(len(rows)); err != nil {
 			return nil, err

@@ -16,19 +16,19 @@ type Health struct {
 	Tier int
 
 	log      *slog.Logger
-	ladder   *breaker.Monitor
+	monitor  *breaker.Monitor
 	stopping atomic.Bool
 	warming  atomic.Bool
 }
 
 // NewHealth returns the health checks for a process. l supplies the state of the backends, and may be nil.
-func NewHealth(log *slog.Logger, l *breaker.Monitor) *Health { return &Health{log: log, ladder: l} }
+func NewHealth(log *slog.Logger, l *breaker.Monitor) *Health { return &Health{log: log, monitor: l} }
 
 // Mode returns the current degradation mode.
-func (h *Health) Mode() breaker.Mode { return h.ladder.Mode() }
+func (h *Health) Mode() breaker.Mode { return h.monitor.Mode() }
 
 // spools reports whether writes may go to the spool: a backend is down, or some are there already.
-func (h *Health) spools() bool { return h.Mode() > breaker.Full || h.ladder.Status().Spooled > 0 }
+func (h *Health) spools() bool { return h.Mode() > breaker.Full || h.monitor.Status().Spooled > 0 }
 
 // NewAdmin returns the mux of the admin listener with the health checks on it.
 // The caller adds metrics and profiles.
@@ -66,13 +66,13 @@ func (h *Health) readyz(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Like-Tier", strconv.Itoa(h.Tier))
 	}
 
-	s := h.ladder.Status()
+	s := h.monitor.Status()
 	status := http.StatusOK
 	body := readiness{Status: "ready", Warming: h.warming.Load(), Mode: int(s.Mode), Dependencies: map[string]dependency{}}
 	if h.stopping.Load() || body.Warming || !s.Ready(r.URL.Query()["exclude"]...) {
 		status, body.Status = http.StatusServiceUnavailable, "not_ready"
 	}
-	if h.ladder != nil {
+	if h.monitor != nil {
 		body.Since = s.Since.UTC()
 	}
 

@@ -99,7 +99,7 @@ func TestTheModeAndWhoIsAway(t *testing.T) {
 	v := Between(old, old)
 	require.Zero(t, v.Mode, "it does not say")
 	require.Empty(t, v.Away)
-	m.Ladder(func() breaker.Status {
+	m.Modes(func() breaker.Status {
 		return breaker.Status{Mode: breaker.CacheOnly, Spooled: 12, Backends: []breaker.BackendStatus{{Name: "replica"}, {Name: "redis", Up: true}, {Name: "postgres"}}}
 	})
 	v = Between(old, read(t, c))

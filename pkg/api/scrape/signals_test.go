@@ -16,7 +16,7 @@ func TestSignalsOfThisProcess(t *testing.T) {
 	m.Gauge("likectl_hot_items", "Hot items.", func() float64 { return 3 })
 	m.Gauge("likectl_lanes", "Lanes.", func() float64 { return 4 })
 	m.Gauge("likectl_log_applied_age_seconds", "Age.", func() float64 { return 9 })
-	m.Ladder(func() breaker.Status {
+	m.Modes(func() breaker.Status {
 		return breaker.Status{Backends: []breaker.BackendStatus{{Name: "sqlite", Up: true}}}
 	})
 	m.CacheRead("counters", "miss", 1000) // before the first reading

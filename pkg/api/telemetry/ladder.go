@@ -6,21 +6,21 @@ import (
 	"likectl/pkg/base/breaker"
 )
 
-// ladderMetrics exports the degradation mode and the state of the backends and the spool. It reads them at scrape
+// modeMetrics exports the degradation mode and the state of the backends and the spool. It reads them at scrape
 // time.
-type ladderMetrics struct {
+type modeMetrics struct {
 	status                                             func() breaker.Status
 	mode, seconds, up, transitions, operations, oldest *prometheus.Desc
 }
 
-var _ prometheus.Collector = (*ladderMetrics)(nil)
+var _ prometheus.Collector = (*modeMetrics)(nil)
 
-// Ladder registers the metrics for the degradation mode, the backends and the spool. Call it once.
-func (m *Metrics) Ladder(status func() breaker.Status) {
+// Modes registers the metrics for the degradation mode, the backends and the spool. Call it once.
+func (m *Metrics) Modes(status func() breaker.Status) {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
-	m.registry.MustRegister(&ladderMetrics{
+	m.registry.MustRegister(&modeMetrics{
 		status:      status,
 		mode:        desc("likectl_mode", "Mode of operation: 1 is normal, 2 to 5 are degraded."),
 		seconds:     desc("likectl_mode_seconds_total", "Time in each mode.", "mode"),
@@ -32,14 +32,14 @@ func (m *Metrics) Ladder(status func() breaker.Status) {
 }
 
 // Describe implements [prometheus.Collector].
-func (l *ladderMetrics) Describe(ch chan<- *prometheus.Desc) {
+func (l *modeMetrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{l.mode, l.seconds, l.up, l.transitions, l.operations, l.oldest} {
 		ch <- d
 	}
 }
 
 // Collect implements [prometheus.Collector].
-func (l *ladderMetrics) Collect(ch chan<- prometheus.Metric) {
+func (l *modeMetrics) Collect(ch chan<- prometheus.Metric) {
 	s := l.status()
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)

@@ -17,7 +17,7 @@ func TestLadder(t *testing.T) {
 		{Name: "redis", Up: true, Opened: 2}, {Name: "postgres", Opened: 1},
 	}, Spooled: 7, Oldest: 3 * time.Second}
 	s.Spent[breaker.Full], s.Spent[breaker.CacheOnly] = time.Minute, 1500*time.Millisecond
-	m.Ladder(func() breaker.Status { return s })
+	m.Modes(func() breaker.Status { return s })
 	rec := httptest.NewRecorder()
 	m.Handler().ServeHTTP(rec, httptest.NewRequest("GET", "/metrics", nil))
 	for _, line := range []string{

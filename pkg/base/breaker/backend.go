@@ -48,7 +48,7 @@ type Backend struct {
 	last    atomic.Pointer[error] // the last failure; panics are not recorded
 	changed atomic.Bool           // a state change is not yet reported to the ladder
 	opened  atomic.Uint64         // number of times that the breaker has opened
-	ladder  atomic.Pointer[Monitor]
+	monitor atomic.Pointer[Monitor]
 
 	probing chan error // result of the running probe, or nil; used only by the prober
 }
@@ -127,7 +127,7 @@ func (b *Backend) Do(ctx context.Context, step func(context.Context) error) erro
 
 // execute runs a step through the breaker.
 func (b *Backend) execute(parent context.Context, timeout time.Duration, step func(context.Context) error) (err error) {
-	defer b.notifyLadder()
+	defer b.notifyMonitor()
 	ctx, cancel := context.WithTimeout(parent, timeout)
 	defer cancel()
 	_, refused := b.breaker.Execute(func() (struct{}, error) {
@@ -188,11 +188,11 @@ func (b *Backend) moved(_ string, from, to gobreaker.State) {
 	}
 }
 
-// notifyLadder notifies the ladder of a change. It must not be called under the
+// notifyMonitor notifies the ladder of a change. It must not be called under the
 // breaker's lock.
-func (b *Backend) notifyLadder() {
+func (b *Backend) notifyMonitor() {
 	if b.changed.Swap(false) {
-		if l := b.ladder.Load(); l != nil {
+		if l := b.monitor.Load(); l != nil {
 			l.update()
 		}
 	}

@@ -51,8 +51,8 @@ type MonitorConfig struct {
 // ModeChange is a change of the mode.
 type ModeChange struct {
 	From, To Mode
-	// Away lists the names of the backends that are down.
-	Away []string
+	// Down lists the names of the backends that are down.
+	Down []string
 	// Lasted is the time spent in the previous mode.
 	Lasted time.Duration
 }
@@ -94,7 +94,7 @@ func StartMonitor(ctx context.Context, cfg MonitorConfig, backends ...*Backend) 
 	}
 	l.mode.Store(uint32(Full))
 	for _, b := range backends {
-		b.ladder.Store(l)
+		b.monitor.Store(l)
 		l.probes.Go(func() { b.probe(ctx) })
 	}
 	l.probes.Wait()
@@ -118,44 +118,44 @@ func (b *Backend) watch(ctx context.Context) {
 }
 
 // Close stops the probes. It does not change the state of the circuit breakers.
-func (l *Monitor) Close(context.Context) error {
-	l.stop()
-	l.mu.Lock()
-	l.closed = true
-	l.cancelRecovery()
-	l.mu.Unlock()
-	l.probes.Wait()
+func (m *Monitor) Close(context.Context) error {
+	m.stop()
+	m.mu.Lock()
+	m.closed = true
+	m.cancelRecovery()
+	m.mu.Unlock()
+	m.probes.Wait()
 	return nil
 }
 
 // Mode returns the mode. It costs one atomic load.
-func (l *Monitor) Mode() Mode {
-	if l == nil {
+func (m *Monitor) Mode() Mode {
+	if m == nil {
 		return Full
 	}
-	return Mode(l.mode.Load()) //nolint:gosec // a mode is between 1 and 5
+	return Mode(m.mode.Load()) //nolint:gosec // a mode is between 1 and 5
 }
 
 // update logs backend changes and recomputes the mode.
-func (l *Monitor) update() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.closed {
-		l.logChanges()
-		l.move(l.wanted())
+func (m *Monitor) update() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.closed {
+		m.logChanges()
+		m.move(m.wanted())
 	}
 }
 
 // logChanges logs the backends that went down or recovered.
-func (l *Monitor) logChanges() {
-	for i, b := range l.backends {
-		was, is := l.known[i], b.state.Load()
-		l.known[i] = is
+func (m *Monitor) logChanges() {
+	for i, b := range m.backends {
+		was, is := m.known[i], b.state.Load()
+		m.known[i] = is
 		switch {
 		case is.err != nil && was.err == nil:
-			l.cfg.Log.Warn("backend is down", "backend", b.Name(), "means", b.means(), "error", is.cause)
+			m.cfg.Log.Warn("backend is down", "backend", b.Name(), "means", b.means(), "error", is.cause)
 		case is.err == nil && was.err != nil:
-			l.cfg.Log.Info("backend is up again", "backend", b.Name(), "away", is.since.Sub(was.since))
+			m.cfg.Log.Info("backend is up again", "backend", b.Name(), "away", is.since.Sub(was.since))
 		}
 	}
 }
@@ -163,10 +163,10 @@ func (l *Monitor) logChanges() {
 // wanted computes the mode from the states of the backends. A role is up if all its backends are up, with two
 // exceptions. For the Replica role, one backend is enough. If only some backends of a partitioned role are down,
 // the mode degrades only to ReadOnly.
-func (l *Monitor) wanted() Mode {
+func (m *Monitor) wanted() Mode {
 	var away, up, partAway, partUp Role
-	for i, b := range l.backends {
-		switch isAway := l.known[i].err != nil; {
+	for i, b := range m.backends {
+		switch isAway := m.known[i].err != nil; {
 		case b.cfg.Part && isAway:
 			partAway |= b.cfg.Role
 		case b.cfg.Part:
@@ -187,56 +187,56 @@ func (l *Monitor) wanted() Mode {
 }
 
 // move switches to a worse mode immediately. It switches to a better mode only after MonitorConfig.Settle has passed.
-func (l *Monitor) move(to Mode) {
-	switch now := l.Mode(); {
+func (m *Monitor) move(to Mode) {
+	switch now := m.Mode(); {
 	case to > now:
-		l.cancelRecovery()
-		l.setMode(to)
+		m.cancelRecovery()
+		m.setMode(to)
 	case to == now:
-		l.cancelRecovery()
-	case l.waiting == nil:
-		l.due = to
+		m.cancelRecovery()
+	case m.waiting == nil:
+		m.due = to
 		var t *time.Timer
-		t = time.AfterFunc(l.cfg.Settle, func() {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			if l.waiting == t { // otherwise the timer was cancelled after it fired
-				due := l.due
-				l.cancelRecovery()
-				l.setMode(due)
-				l.move(l.wanted())
+		t = time.AfterFunc(m.cfg.Settle, func() {
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			if m.waiting == t { // otherwise the timer was cancelled after it fired
+				due := m.due
+				m.cancelRecovery()
+				m.setMode(due)
+				m.move(m.wanted())
 			}
 		})
-		l.waiting = t
+		m.waiting = t
 	default:
-		l.due = max(l.due, to)
+		m.due = max(m.due, to)
 	}
 }
 
-func (l *Monitor) cancelRecovery() {
-	if l.waiting != nil {
-		l.waiting.Stop()
+func (m *Monitor) cancelRecovery() {
+	if m.waiting != nil {
+		m.waiting.Stop()
 	}
-	l.waiting, l.due = nil, 0
+	m.waiting, m.due = nil, 0
 }
 
-func (l *Monitor) setMode(to Mode) {
+func (m *Monitor) setMode(to Mode) {
 	now := time.Now()
-	c := ModeChange{From: l.Mode(), To: to, Lasted: now.Sub(l.since)}
-	for i, b := range l.backends {
-		if l.known[i].err != nil {
-			c.Away = append(c.Away, b.Name())
+	c := ModeChange{From: m.Mode(), To: to, Lasted: now.Sub(m.since)}
+	for i, b := range m.backends {
+		if m.known[i].err != nil {
+			c.Down = append(c.Down, b.Name())
 		}
 	}
-	l.spent[c.From] += c.Lasted
-	l.since = now
-	l.mode.Store(uint32(to))
-	say := l.cfg.Log.Info
+	m.spent[c.From] += c.Lasted
+	m.since = now
+	m.mode.Store(uint32(to))
+	say := m.cfg.Log.Info
 	if to > c.From {
-		say = l.cfg.Log.Warn
+		say = m.cfg.Log.Warn
 	}
-	say("mode changed", "from", int(c.From), "to", int(to), "away", c.Away, "lasted", c.Lasted)
-	if l.cfg.Observe != nil {
-		l.cfg.Observe(c)
+	say("mode changed", "from", int(c.From), "to", int(to), "away", c.Down, "lasted", c.Lasted)
+	if m.cfg.Observe != nil {
+		m.cfg.Observe(c)
 	}
 }

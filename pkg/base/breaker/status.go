@@ -38,44 +38,44 @@ type BackendStatus struct {
 }
 
 // AlsoReport adds dependencies to the status that have no circuit breaker, and no effect on the mode.
-func (l *Monitor) AlsoReport(others func() []BackendStatus) {
-	if l != nil {
-		l.others.Store(&others)
+func (m *Monitor) AlsoReport(others func() []BackendStatus) {
+	if m != nil {
+		m.others.Store(&others)
 	}
 }
 
 // Status returns the present state.
-func (l *Monitor) Status() Status {
-	if l == nil {
+func (m *Monitor) Status() Status {
+	if m == nil {
 		return Status{Mode: Full}
 	}
 
-	l.mu.Lock()
-	s := Status{Mode: l.Mode(), Since: l.since, Spent: l.spent, Backends: make([]BackendStatus, len(l.backends))}
-	l.mu.Unlock()
+	m.mu.Lock()
+	s := Status{Mode: m.Mode(), Since: m.since, Spent: m.spent, Backends: make([]BackendStatus, len(m.backends))}
+	m.mu.Unlock()
 	s.Spent[s.Mode] += time.Since(s.Since)
 
-	for i, b := range l.backends {
+	for i, b := range m.backends {
 		state := b.state.Load()
 		s.Backends[i] = BackendStatus{Name: b.cfg.Name, Up: state.err == nil, Since: state.since, Vital: b.cfg.Vital, Opened: b.opened.Load()}
 		if state.err != nil {
 			s.Backends[i].Means = b.means()
 		}
 	}
-	for _, b := range l.backends {
+	for _, b := range m.backends {
 		down := b.nodesDown()
 		s.Backends = append(s.Backends, down...)
 		if b.cfg.Role == Log && len(down) > 0 {
 			s.brokerDown = true
 		}
 	}
-	if others := l.others.Load(); others != nil {
+	if others := m.others.Load(); others != nil {
 		s.Backends = append(s.Backends, (*others)()...)
 	}
 
-	if l.cfg.Spool != nil {
-		s.Spooled, s.Oldest = l.cfg.Spool.Len(), l.cfg.Spool.Oldest()
-		s.Full = l.cfg.Spool.Full()
+	if m.cfg.Spool != nil {
+		s.Spooled, s.Oldest = m.cfg.Spool.Len(), m.cfg.Spool.Oldest()
+		s.Full = m.cfg.Spool.Full()
 	}
 	return s
 }

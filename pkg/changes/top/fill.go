@@ -229,7 +229,7 @@ func (w *worker) walk(ctx context.Context, s Stores, t *tables.Table, visit func
 	}
 	for n, db := range w.Feed.Databases {
 		err := read(ctx, db.Tables(), t, func(rows []tables.Row) error {
-			return visit(slices.DeleteFunc(rows, func(r tables.Row) bool { return s.Slots.Cluster(t.ItemOf(r)) != n }))
+			return visit(slices.DeleteFunc(rows, func(r tables.Row) bool { return s.Slots.Database(t.ItemOf(r)) != n }))
 		})
 		if err != nil {
 			return err

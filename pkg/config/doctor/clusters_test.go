@@ -26,7 +26,7 @@ func TestClusters(t *testing.T) {
 	}
 	cfg := embedded(t)
 	cfg.Tier = 3
-	cfg.Postgres.Clusters = []config.Cluster{{DSN: config.Secret(first)}, {DSN: config.Secret(second)}}
+	cfg.Postgres.Clusters = []config.Database{{DSN: config.Secret(first)}, {DSN: config.Secret(second)}}
 	cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // as it is loaded
 	look := func() map[string]State {
 		t.Helper()

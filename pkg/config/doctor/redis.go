@@ -41,8 +41,8 @@ func (r *Report) redis(ctx context.Context, cfg config.Config) {
 		err = s.Ping(ctx)
 	}
 	if err == nil && found.Covered {
-		cell := make([]store.Cell, 1)
-		s.Get(ctx, []store.CellKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}, cell)
+		cell := make([]store.CacheEntry, 1)
+		s.Get(ctx, []store.CacheKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}, cell)
 		err = cell[0].Err
 	}
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 
 // Cache deletes all keys of edges, of their users, and of counts.
 type Cache interface {
-	Evict(ctx context.Context, prefixes []string, keys []store.CellKey) error
+	Evict(ctx context.Context, prefixes []string, keys []store.CacheKey) error
 	// SweepUser searches all keys for a user's edges, and deletes them.
 	SweepUser(ctx context.Context, prefixes []string, user likes.UserID) error
 }
@@ -23,7 +23,7 @@ type Cache interface {
 type OutOfReach struct{}
 
 // Evict implements [Cache].
-func (OutOfReach) Evict(context.Context, []string, []store.CellKey) error {
+func (OutOfReach) Evict(context.Context, []string, []store.CacheKey) error {
 	return likes.Errorf(likes.ErrNotYet, "a running server has yet to delete them in Redis")
 }
 
@@ -118,7 +118,7 @@ func Sweep(ctx context.Context, c Cache, prefixes []string, user likes.UserID) e
 
 // evictCounts keeps an item from getting its old counts back when its text id is used again.
 func (r *Region) evictCounts(ctx context.Context, counts []store.Key) (err error) {
-	for part := range slices.Chunk(tables.Map(counts, store.CellOf), likes.MaxRead) {
+	for part := range slices.Chunk(tables.Map(counts, store.CacheKeyOf), likes.MaxRead) {
 		switch {
 		case err != nil || r.Cache == nil:
 		case r.Cache == (OutOfReach{}):

@@ -21,7 +21,7 @@ type Database interface {
 	store.CountLedger
 	Progress(ctx context.Context, topic string) ([]store.Progress, error)
 	WalkUser(ctx context.Context, user likes.UserID, visit func([]likes.Edge) error) error
-	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	MarkDirty(ctx context.Context, keys []store.CacheKey) error
 	EraseInJournal(ctx context.Context, user likes.UserID) error
 	EraseDirty(ctx context.Context, user likes.UserID, evict func([]likes.Edge) error) error
 }
@@ -79,7 +79,7 @@ func (r *Region) eraseRedo(ctx context.Context, user likes.UserID) error {
 }
 
 // redoOf returns the leases of the partitions whose redo record may name the user.
-func (r *Region) redoOf(ctx context.Context, db Database, user likes.UserID) (held []store.Share, err error) {
+func (r *Region) redoOf(ctx context.Context, db Database, user likes.UserID) (held []store.PartitionLease, err error) {
 	leases, err := db.Progress(ctx, r.Topic)
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func (r *Region) redoOf(ctx context.Context, db Database, user likes.UserID) (he
 	deletion := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(user)), uint64(store.Gone))
 	for i, record := range snap.Redo {
 		if bytes.Contains(record, deletion) {
-			held = append(held, leases[i].Share)
+			held = append(held, leases[i].PartitionLease)
 		}
 	}
 	return held, err

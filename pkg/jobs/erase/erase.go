@@ -1,6 +1,6 @@
 // Package erase erases or merges users, and issues signed receipts.
 //
-// An erasure is first recorded in the store ([store.People]), which then rejects all writes by the user. Next, the
+// An erasure is first recorded in the store ([store.Users]), which then rejects all writes by the user. Next, the
 // user's rows are deleted in steps. After each step, every counter still equals the number of its edges. The service
 // keeps running meanwhile, and an interrupted erasure resumes when it is run again.
 //

@@ -35,7 +35,7 @@ type metered struct {
 	recounted, compared map[store.Key]int
 }
 
-func (m *metered) Turn(_ context.Context, _ string, every time.Duration) (bool, error) {
+func (m *metered) LockRound(_ context.Context, _ string, every time.Duration) (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if time.Since(m.turn) < every {
@@ -102,7 +102,7 @@ func (m *metered) schedule(t *testing.T, instances int, span time.Duration) {
 		var all []*reconcile.Recent
 		for range instances {
 			r := recent(t, c.Sample, 100_000)
-			s, err := reconcile.StartSchedule(c, reconcile.Deps{Auditor: m, Sampler: m, Turns: m, Cache: m, Recent: r, Log: slog.New(slog.NewTextHandler(&m.log, nil))})
+			s, err := reconcile.StartSchedule(c, reconcile.Deps{Auditor: m, Sampler: m, Locks: m, Cache: m, Recent: r, Log: slog.New(slog.NewTextHandler(&m.log, nil))})
 			require.NoError(t, err)
 			t.Cleanup(func() { require.NoError(t, s.Close(context.Background())) })
 			all = append(all, r)

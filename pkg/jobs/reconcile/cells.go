@@ -43,13 +43,13 @@ func (c Cached) Left() (n int64) {
 	return n
 }
 
-// Cells implements [Cache] for an instance's shared cache.
-type Cells struct {
+// SharedCache implements [Cache] for an instance's shared cache.
+type SharedCache struct {
 	Cache *sharedcache.Cache
 	// Truth reads the authoritative values from the database.
-	Truth func(ctx context.Context, keys []store.CellKey, out []store.CellValue) error
+	Truth func(ctx context.Context, keys []store.CacheKey, out []store.CacheValue) error
 	// Forget removes a counter from the in-process cache.
-	Forget func(store.CellKey)
+	Forget func(store.CacheKey)
 }
 
 // Compare implements [Cache].
@@ -61,13 +61,13 @@ type Cells struct {
 // This can happen at tiers that use log offsets as versions, where a repair changes the count without a new log
 // record. The cache accepts only newer versions, so Compare deletes a wrong value instead of updating it.
 // ErrUnavailable means that some deletions failed.
-func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum Cached, err error) {
-	ask := make([]store.CellKey, len(keys))
+func (c SharedCache) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum Cached, err error) {
+	ask := make([]store.CacheKey, len(keys))
 	for i, k := range keys {
-		ask[i] = store.CellOf(k)
+		ask[i] = store.CacheKeyOf(k)
 	}
 	found := c.Cache.Get(ctx, ask)
-	truth := make([]store.CellValue, len(ask))
+	truth := make([]store.CacheValue, len(ask))
 	if err := c.Truth(ctx, ask, truth); err != nil {
 		return Cached{Skipped: len(keys)}, err
 	}
@@ -82,7 +82,7 @@ func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum 
 			continue
 		case f.Before(truth[i]):
 			outdated.Add(ask[i], truth[i])
-		case f.CellValue != truth[i] && f.Epoch <= truth[i].Epoch:
+		case f.CacheValue != truth[i] && f.Epoch <= truth[i].Epoch:
 			wrong.Keys = append(wrong.Keys, ask[i])
 			sum.Wrong = append(sum.Wrong, Wrong{Key: keys[i], Cached: f.N, Stored: truth[i].N})
 		}

@@ -37,7 +37,7 @@ type db struct {
 	store.Edges
 	store.Auditor
 	store.Sampler
-	store.Turns
+	store.JobLocks
 	raw *sql.DB
 	// forge inserts a like that no counter knows of.
 	forge string

@@ -35,7 +35,7 @@ type ScheduleConfig struct {
 type Deps struct {
 	Auditor store.Auditor
 	Sampler store.Sampler
-	Turns   store.Turns
+	Locks   store.JobLocks
 	Recent  *Recent
 	Cache   Cache
 	Log     *slog.Logger
@@ -97,7 +97,7 @@ func (s *Schedule) every(ctx context.Context, name string, interval time.Duratio
 // checkSample recounts as much of a sample as the budget allows, and checks the cache entries of all of it.
 func (s *Schedule) checkSample(ctx context.Context) error {
 	// Hold the lock for slightly less than the interval, so that an early timer does not skip a pass.
-	mine, err := s.deps.Turns.Turn(ctx, sampleLock, s.config.Every*9/10)
+	mine, err := s.deps.Locks.LockRound(ctx, sampleLock, s.config.Every*9/10)
 	if err != nil || !mine {
 		return err
 	}

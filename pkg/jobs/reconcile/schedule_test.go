@@ -34,7 +34,7 @@ func recent(t *testing.T, size, bigFrom int) *reconcile.Recent {
 // start runs a schedule over a store until the test ends.
 func (d db) start(t *testing.T, c reconcile.ScheduleConfig, deps reconcile.Deps) {
 	t.Helper()
-	deps.Auditor, deps.Sampler, deps.Turns = d, d, d
+	deps.Auditor, deps.Sampler, deps.Locks = d, d, d
 	if deps.Recent == nil {
 		deps.Recent = recent(t, 100, 100)
 	}

@@ -134,7 +134,7 @@ func (f Finder) get(ctx context.Context, edges []likes.Edge) (stored []store.Slo
 	dbs := f.Databases()
 	keys := map[int][]tables.Row{}
 	for _, e := range edges {
-		n := dbs.Slots.Cluster(e.Item)
+		n := dbs.Slots.Database(e.Item)
 		keys[n] = append(keys[n], tables.EdgeRow(store.SlotEdge{Edge: e}))
 	}
 	for n, some := range keys {

@@ -11,7 +11,7 @@ import (
 
 // Count is a count in the in-process cache.
 type Count struct {
-	store.CellValue
+	store.CacheValue
 	// AsOf is the time up to which the count is current, in Unix microseconds by the service's clock; 0 if unknown.
 	AsOf int64
 	// Stored means that the count came directly from the database. Stale means that it is only the last known value.
@@ -19,7 +19,7 @@ type Count struct {
 }
 
 // OlderCount orders the values of one count.
-func OlderCount(a, b Count) bool { return a.Before(b.CellValue) }
+func OlderCount(a, b Count) bool { return a.Before(b.CacheValue) }
 
 // Counts is the in-process cache of counts. It serves a count for the TTL after reading it, and beyond that until
 // [Counts.Poll] reports a change. It is safe for concurrent use.
@@ -77,7 +77,7 @@ func (c *Counts) Last(k store.Key) (Count, bool) {
 	}
 	r := &slot.Value.Counts
 	if !ok {
-		v.CellValue = countIn(r, bit)
+		v.CacheValue = countIn(r, bit)
 	}
 	v.AsOf = max(v.AsOf, w.lastAge(k.Item, r, bit).AsOf)
 	return v, true
@@ -114,22 +114,22 @@ func (c *Counts) put(k store.Key, v Count, at time.Time, truth bool, popularAfte
 	last := c.reports(&p)
 	unchanged := began > w.since && began > last.any
 	if unchanged {
-		markSource(r, bit, v.CellValue, truth)
+		markSource(r, bit, v.CacheValue, truth)
 	} else {
-		old, ordered := w.ordered(r, bit, last, v.CellValue, began)
+		old, ordered := w.ordered(r, bit, last, v.CacheValue, began)
 		if ordered && v.Before(old) {
-			return Count{CellValue: old, AsOf: w.lastAge(k.Item, r, bit).AsOf}
+			return Count{CacheValue: old, AsOf: w.lastAge(k.Item, r, bit).AsOf}
 		}
 		unchanged = ordered
 	}
 
-	storeCount(r, bit, v.CellValue, unchanged)
+	storeCount(r, bit, v.CacheValue, unchanged)
 	slot.Tag = max(slot.Tag, popularAfter)
 	return v
 }
 
 // markSource records where a record's n-th count is about to come from. The shared cache changes nothing by confirming it.
-func markSource(r *records.Counts, n uint32, v store.CellValue, fromDatabase bool) {
+func markSource(r *records.Counts, n uint32, v store.CacheValue, fromDatabase bool) {
 	if fromDatabase {
 		r.Shared &^= 1 << n
 	} else if r.Unchanged&(1<<n) == 0 || countIn(r, n) != v {

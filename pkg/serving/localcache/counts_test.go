@@ -37,9 +37,9 @@ func (w *watched) pollAfter(d time.Duration) {
 	time.Sleep(time.Millisecond)
 }
 
-func (w *watched) served(counters ...likes.Counter) (values []store.CellValue) {
+func (w *watched) served(counters ...likes.Counter) (values []store.CacheValue) {
 	w.Serve(nil, w.generation, counters, []likes.Item{post.Item}, func(_ int, _ store.Key, v *localcache.Count) bool {
-		values = append(values, v.CellValue)
+		values = append(values, v.CacheValue)
 		return true
 	})
 	return values
@@ -52,7 +52,7 @@ func (w *watched) lacking(counters []likes.Counter, items []likes.Item) (cold []
 
 var (
 	post  = store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 7}}
-	seven = localcache.Count{CellValue: store.CellValue{Epoch: 1 << 32, Version: 9, N: 7}}
+	seven = localcache.Count{CacheValue: store.CacheValue{Epoch: 1 << 32, Version: 9, N: 7}}
 )
 
 func onWatched(t *testing.T, f func(*testing.T, *watched)) {
@@ -89,12 +89,12 @@ func TestCounts_AreKeptUntil(t *testing.T) {
 				w.Truth(post, seven, time.Now())
 				w.changed = []store.Key{{Counter: likes.Views, Item: post.Item}}
 				w.pollAfter(time.Minute)
-				require.Equal(t, []store.CellValue{seven.CellValue}, w.served(likes.Likes))
+				require.Equal(t, []store.CacheValue{seven.CacheValue}, w.served(likes.Likes))
 				event(w)
 				w.pollAfter(time.Second)
 				require.Empty(t, w.served(likes.Likes))
 				last, _ := w.Last(post)
-				require.Equal(t, seven.CellValue, last.CellValue)
+				require.Equal(t, seven.CacheValue, last.CacheValue)
 			})
 		})
 	}
@@ -119,10 +119,10 @@ func TestCounts_KeepAnyNumberOfCountersAndNeverAWrongValue(t *testing.T) {
 		onWatched(t, func(t *testing.T, w *watched) {
 			counters, items := likes.PossibleSetCounters(), []likes.Item{post.Item}
 			require.Contains(t, w.lacking(counters, items), post.Item)
-			var want []store.CellValue
+			var want []store.CacheValue
 			for n, c := range counters {
-				want = append(want, store.CellValue{Epoch: 1 << 32, Version: int64(100 - n), N: int64(n) * factor})
-				w.Load(store.Key{Counter: c, Item: post.Item}, localcache.Count{CellValue: want[n]}, time.Now())
+				want = append(want, store.CacheValue{Epoch: 1 << 32, Version: int64(100 - n), N: int64(n) * factor})
+				w.Load(store.Key{Counter: c, Item: post.Item}, localcache.Count{CacheValue: want[n]}, time.Now())
 			}
 			w.pollAfter(time.Minute)
 			require.Empty(t, w.lacking(counters, items))

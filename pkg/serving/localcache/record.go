@@ -14,7 +14,7 @@ import (
 // recordCounters is the number of counters that share a record. An item with more counters in use has several records.
 const recordCounters = 16
 
-type unpacked [recordCounters]store.CellValue
+type unpacked [recordCounters]store.CacheValue
 
 func unpack(r *records.Counts, to *unpacked) {
 	epoch, at := binary.Varint(r.Data[:])
@@ -24,18 +24,18 @@ func unpack(r *records.Counts, to *unpacked) {
 		step, more := binary.Varint(r.Data[at+size:])
 		at += size + more
 		version += step
-		to[bits.TrailingZeros16(left)] = store.CellValue{Epoch: likes.Epoch(epoch), Version: version, N: n}
+		to[bits.TrailingZeros16(left)] = store.CacheValue{Epoch: likes.Epoch(epoch), Version: version, N: n}
 	}
 }
 
-func countIn(r *records.Counts, n uint32) store.CellValue {
+func countIn(r *records.Counts, n uint32) store.CacheValue {
 	var all unpacked
 	unpack(r, &all)
 	return all[n]
 }
 
 // storeCount stores the n-th count. It drops the counts of other epochs, and those that no longer fit.
-func storeCount(r *records.Counts, n uint32, v store.CellValue, unchanged bool) {
+func storeCount(r *records.Counts, n uint32, v store.CacheValue, unchanged bool) {
 	var all unpacked
 	unpack(r, &all)
 	all[n] = v

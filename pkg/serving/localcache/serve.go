@@ -49,7 +49,7 @@ func (c *Counts) Serve(
 				age := ages.count(&record, bit)
 				fresh := age.Trusted
 				if fresh {
-					v = Count{CellValue: values[bit], AsOf: age.AsOf}
+					v = Count{CacheValue: values[bit], AsOf: age.AsOf}
 				} else {
 					v, fresh = c.recent.Fresh(k, c.recent.origin.Add(now))
 				}

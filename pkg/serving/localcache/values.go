@@ -16,7 +16,7 @@ const valueBytes = 2 + 8
 // Change is a changed count, for [Announcement].
 type Change struct {
 	store.Key
-	Value store.CellValue
+	Value store.CacheValue
 	// Read is a time on the service's clock before the value was written or read. If it is zero, the key is announced alone.
 	Read time.Time
 }
@@ -77,7 +77,7 @@ func nextChange(keys []store.Key) (c Change, rest []store.Key) {
 		}
 		fields[i], b = n, b[size:]
 	}
-	c.Value = store.CellValue{Epoch: likes.Epoch(fields[0]), Version: fields[1], N: fields[2]}
+	c.Value = store.CacheValue{Epoch: likes.Epoch(fields[0]), Version: fields[1], N: fields[2]}
 	c.Read = time.Unix(fields[3], 0)
 	return c, rest
 }
@@ -109,7 +109,7 @@ func (c *Counts) report(w *watch, change Change, now time.Duration, clock time.T
 		return
 	}
 	if old.Before(change.Value) {
-		v := Count{CellValue: change.Value, AsOf: w.lastAge(change.Item, r, bit).AsOf}
+		v := Count{CacheValue: change.Value, AsOf: w.lastAge(change.Item, r, bit).AsOf}
 		cached := c.recent.put(change.Key, v, time.Time{}, false)
 		storeCount(r, bit, change.Value, cached == v)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func changeTo(version, n int64) localcache.Change {
-	return localcache.Change{Key: post, Value: store.CellValue{Epoch: seven.Epoch, Version: version, N: n}, Read: time.Now()}
+	return localcache.Change{Key: post, Value: store.CacheValue{Epoch: seven.Epoch, Version: version, N: n}, Read: time.Now()}
 }
 
 // announce lets a poll find the changes, after which the TTL passes.
@@ -39,7 +39,7 @@ func TestCounts_FollowAnnouncedValues(t *testing.T) {
 		"an own write during a poll": {9, func(w *watched) {
 			began := time.Now()
 			w.announce(changeTo(10, 8))
-			w.Truth(post, localcache.Count{CellValue: changeTo(11, 9).Value}, began)
+			w.Truth(post, localcache.Count{CacheValue: changeTo(11, 9).Value}, began)
 		}},
 		"the same version with another count": {invalid, func(w *watched) { w.announce(changeTo(9, 8)) }},
 		"a key alone beside a value":          {invalid, func(w *watched) { w.announce(changeTo(10, 8), alone, changeTo(11, 9)) }},
@@ -59,14 +59,14 @@ func TestCounts_FollowAnnouncedValues(t *testing.T) {
 		"a value from before a deletion": {invalid, func(w *watched) {
 			late := changeTo(10, 8)
 			w.announce(alone)
-			w.Truth(post, localcache.Count{CellValue: changeTo(0, 0).Value}, time.Now())
+			w.Truth(post, localcache.Count{CacheValue: changeTo(0, 0).Value}, time.Now())
 			w.announce(late)
 		}},
 		"a value from before a gap": {invalid, func(w *watched) {
 			late := changeTo(10, 8)
 			w.gap = true
 			w.announce()
-			w.Truth(post, localcache.Count{CellValue: changeTo(0, 0).Value}, time.Now())
+			w.Truth(post, localcache.Count{CacheValue: changeTo(0, 0).Value}, time.Now())
 			w.announce(late)
 		}},
 		"values up to the maximum age": {invalid, func(w *watched) {

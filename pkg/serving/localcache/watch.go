@@ -50,7 +50,7 @@ func (w *watch) covers(r *records.Counts, now time.Duration) bool {
 
 // ordered returns the n-th count of a record, and reports whether versions order it against v, whose read began at the
 // given time. They do not if the count has missed a report, or if a repair or a deletion may have come in between.
-func (w *watch) ordered(r *records.Counts, n uint32, last *reports, v store.CellValue, began time.Duration) (old store.CellValue, ok bool) {
+func (w *watch) ordered(r *records.Counts, n uint32, last *reports, v store.CacheValue, began time.Duration) (old store.CacheValue, ok bool) {
 	if r.Unchanged&(1<<n) == 0 || began <= w.since || began <= last.alone {
 		return old, false
 	}

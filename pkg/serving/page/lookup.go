@@ -76,7 +76,7 @@ func (l *Loader) markLackingCounts(p *Page, counters []likes.Counter) {
 	if len(counters) == 0 {
 		return
 	}
-	counts, generation := l.counts.Near()
+	counts, generation := l.counts.LocalCache()
 	counts.Lacking(&p.copies, generation, counters, p.keys, func(i int) { p.Items[i].lacksCounts = true })
 }
 

@@ -167,7 +167,7 @@ type tier struct {
 	before func()
 }
 
-func (s *tier) Near() (*localcache.Counts, int64) { return s.counts, 1 }
+func (s *tier) LocalCache() (*localcache.Counts, int64) { return s.counts, 1 }
 
 func (*tier) Changes(context.Context, string) ([]store.Key, string, bool, error) {
 	return nil, "", true, nil
@@ -178,7 +178,7 @@ func (s *tier) ExpectCounts(q *store.PreloadQuery) func() {
 	return func() {
 		for _, c := range q.Counted {
 			for n, v := range c.Values {
-				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, localcache.Count{CellValue: v}, began)
+				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, localcache.Count{CacheValue: v}, began)
 			}
 		}
 	}

@@ -121,7 +121,7 @@ func (b *batch) expectCounts() (keep func()) {
 		return func() {}
 	}
 	for _, c := range all.Counted {
-		c.Values = make([]store.CellValue, len(all.Counters))
+		c.Values = make([]store.CacheValue, len(all.Counters))
 	}
 	keep = b.cfg.Counts.ExpectCounts(all)
 	for _, c := range all.Counted {

@@ -30,8 +30,8 @@ const (
 
 // Counts is a service that caches counts.
 type Counts interface {
-	// Near returns the cache and its current generation.
-	Near() (counts *localcache.Counts, generation int64)
+	// LocalCache returns the cache and its current generation.
+	LocalCache() (counts *localcache.Counts, generation int64)
 	// ExpectCounts completes a query that is about to run. The returned function caches the results.
 	ExpectCounts(q *store.PreloadQuery) (keep func())
 }

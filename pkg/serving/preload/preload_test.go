@@ -45,7 +45,7 @@ func (c *catalog) Preload(_ context.Context, q store.PreloadQuery) (rows store.P
 	return rows, nil
 }
 
-func (c *catalog) Near() (*localcache.Counts, int64) { return c.Counts, 0 }
+func (c *catalog) LocalCache() (*localcache.Counts, int64) { return c.Counts, 0 }
 
 // uncached returns the items whose rows the guard lacks.
 func uncached(guard *visibility.Guard, items []likes.Item) []likes.Item {
@@ -57,7 +57,7 @@ func (c *catalog) ExpectCounts(q *store.PreloadQuery) func() {
 	return func() {
 		for _, item := range q.Counted {
 			for _, counter := range q.Counters {
-				c.Load(store.Key{Counter: counter, Item: item.Item}, localcache.Count{CellValue: store.CellValue{Epoch: 1 << 32, Version: 1 << 40, N: 1e6}}, time.Now())
+				c.Load(store.Key{Counter: counter, Item: item.Item}, localcache.Count{CacheValue: store.CacheValue{Epoch: 1 << 32, Version: 1 << 40, N: 1e6}}, time.Now())
 			}
 		}
 	}

@@ -63,7 +63,7 @@ func (l *Loader) maxAge() time.Duration {
 func (l *Loader) renewals(due []records.Entry) (wants []Want) {
 	var counters []likes.Counter
 	if l.cfg.Counts != nil {
-		counts, _ := l.cfg.Counts.Near()
+		counts, _ := l.cfg.Counts.LocalCache()
 		counters = counts.Counters()
 	}
 	for _, counter := range counters {

@@ -2,7 +2,7 @@
 // and manages leases on cache entries. The code calls an entry a cell, and a lease a mark.
 //
 // To fill an empty entry, the caller must take a lease on it before accessing the database. The lease lets the cache
-// reject a value that has become stale in the meantime; see [store.Cells] and tiers/tier2. The sequence is:
+// reject a value that has become stale in the meantime; see [store.SharedCache] and tiers/tier2. The sequence is:
 //
 //	m := cache.Mark(ctx, &b) // lease b.Keys
 //	…                        // read or write the database into b.Values
@@ -32,25 +32,25 @@ type Observer func(kind string, n, failed int, took time.Duration)
 
 // The kinds of cache request reported to [Observer].
 const (
-	Marks = "marks"
-	Puts  = "puts"
+	Leases = "marks"
+	Puts   = "puts"
 )
 
 // Cache is the client. It is safe for concurrent use.
 type Cache struct {
-	cells  store.Cells
-	guard  breaker.Breaker
-	told   Observer
-	gets   *coalesce.Reader[store.CellKey, store.Cell]
-	prefix [8]byte       // random prefix of this instance's lease ids
-	marked atomic.Uint64 // number of leases taken
+	cache    store.SharedCache
+	breaker  breaker.Breaker
+	observer Observer
+	gets     *coalesce.Reader[store.CacheKey, store.CacheEntry]
+	prefix   [8]byte       // random prefix of this instance's lease ids
+	leased   atomic.Uint64 // number of leases taken
 }
 
 // New returns a client of c. Both guard (the circuit breaker) and told (the metrics callback) may be nil.
-func New(c store.Cells, guard breaker.Breaker, told Observer) *Cache {
-	cache := &Cache{cells: c, guard: breaker.OrTrusted(guard), told: told}
-	cache.gets = SharedReader(func(ctx context.Context, keys []store.CellKey, out []store.Cell) error {
-		Read(ctx, cache.guard, out, func(ctx context.Context) { c.Get(ctx, keys, out) })
+func New(c store.SharedCache, circuit breaker.Breaker, observer Observer) *Cache {
+	cache := &Cache{cache: c, breaker: breaker.OrTrusted(circuit), observer: observer}
+	cache.gets = SharedReader(func(ctx context.Context, keys []store.CacheKey, out []store.CacheEntry) error {
+		Read(ctx, cache.breaker, out, func(ctx context.Context) { c.Get(ctx, keys, out) })
 		return nil // errors are reported per entry
 	})
 	_, _ = rand.Read(cache.prefix[:]) // never fails (crypto/rand)
@@ -68,12 +68,12 @@ func SharedReader[K comparable, V any](read coalesce.ReadFunc[K, V]) *coalesce.R
 }
 
 // Up reports whether the circuit breaker is closed.
-func (c *Cache) Up() bool { return c.guard.Up() }
+func (c *Cache) Up() bool { return c.breaker.Up() }
 
 // Get reads cache entries. It may share a round trip with concurrent calls, but never joins
 // a round trip that has already started. If the cache is down, every entry has an error.
-func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
-	out := make([]store.Cell, len(keys))
+func (c *Cache) Get(ctx context.Context, keys []store.CacheKey) []store.CacheEntry {
+	out := make([]store.CacheEntry, len(keys))
 	if err := c.gets.Read(ctx, keys, out); err != nil {
 		for i := range out {
 			out[i].Err = err
@@ -85,14 +85,14 @@ func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
 // Batch holds cache keys, their new values and the results. It can be reused,
 // and its zero value is empty.
 type Batch struct {
-	Keys   []store.CellKey
-	Values []store.CellValue // parallel to Keys
+	Keys   []store.CacheKey
+	Values []store.CacheValue // parallel to Keys
 	// Errs holds each key's error from the last request.
 	Errs []error
 }
 
 // Add appends a key and its new value.
-func (b *Batch) Add(k store.CellKey, v store.CellValue) {
+func (b *Batch) Add(k store.CacheKey, v store.CacheValue) {
 	b.Keys, b.Values = append(b.Keys, k), append(b.Values, v)
 }
 
@@ -103,30 +103,30 @@ func (b *Batch) errs() []error {
 	return b.Errs
 }
 
-// Marked holds a lease, and records the entries for which the cache confirmed it. The
+// Leased holds a lease, and records the entries for which the cache confirmed it. The
 // zero value means no lease. Without a lease, Put can only update existing entries.
-type Marked struct {
-	id store.MarkID
+type Leased struct {
+	id store.LeaseID
 	// The keys for which the cache did not confirm the lease, or nil if there are none.
-	unconfirmed map[store.CellKey]struct{}
+	unconfirmed map[store.CacheKey]struct{}
 }
 
 // Placed reports whether a lease was taken.
-func (m Marked) Placed() bool { return m.id != store.MarkID{} }
+func (m Leased) Placed() bool { return m.id != store.LeaseID{} }
 
 // Mark takes a new lease on the batch's keys. It does nothing while the cache
 // is down.
-func (c *Cache) Mark(ctx context.Context, b *Batch) Marked {
+func (c *Cache) Mark(ctx context.Context, b *Batch) Leased {
 	if len(b.Keys) == 0 || !c.Up() {
-		return Marked{}
+		return Leased{}
 	}
-	m, began, errs := Marked{id: c.nextMark()}, time.Now(), b.errs()
-	_, failed := Ask(ctx, c.guard, errs, func(ctx context.Context) { c.cells.Mark(ctx, m.id, b.Keys, errs) })
-	c.observe(Marks, len(b.Keys), failed, began)
+	m, began, errs := Leased{id: c.nextLease()}, time.Now(), b.errs()
+	_, failed := Ask(ctx, c.breaker, errs, func(ctx context.Context) { c.cache.TakeLeases(ctx, m.id, b.Keys, errs) })
+	c.observe(Leases, len(b.Keys), failed, began)
 	if failed == 0 {
 		return m
 	}
-	m.unconfirmed = make(map[store.CellKey]struct{}, failed)
+	m.unconfirmed = make(map[store.CacheKey]struct{}, failed)
 	for i, err := range errs {
 		if err != nil {
 			m.unconfirmed[b.Keys[i]] = struct{}{}
@@ -135,16 +135,16 @@ func (c *Cache) Mark(ctx context.Context, b *Batch) Marked {
 	return m
 }
 
-// nextMark returns a unique lease id: the instance's random prefix and a sequence number.
-func (c *Cache) nextMark() (id store.MarkID) {
+// nextLease returns a unique lease id: the instance's random prefix and a sequence number.
+func (c *Cache) nextLease() (id store.LeaseID) {
 	copy(id[:], c.prefix[:])
-	binary.BigEndian.PutUint64(id[8:], c.marked.Add(1))
+	binary.BigEndian.PutUint64(id[8:], c.leased.Add(1))
 	return id
 }
 
 // Put writes a batch to the cache. It uses the lease only for the keys for which the lease was confirmed.
 // It returns false if any write failed, in which case the cache may still hold an older value.
-func (c *Cache) Put(ctx context.Context, m Marked, b *Batch) bool {
+func (c *Cache) Put(ctx context.Context, m Leased, b *Batch) bool {
 	if m.unconfirmed == nil {
 		return c.put(ctx, m.id, b)
 	}
@@ -157,19 +157,19 @@ func (c *Cache) Put(ctx context.Context, m Marked, b *Batch) bool {
 		part.Add(k, b.Values[i])
 	}
 	ok := c.put(ctx, m.id, &sure)
-	return c.put(ctx, store.MarkID{}, &unsure) && ok
+	return c.put(ctx, store.LeaseID{}, &unsure) && ok
 }
 
 // Offer is like Put without a lease, so it only updates existing entries. An entry with an error in b.Errs may still
 // be stale.
-func (c *Cache) Offer(ctx context.Context, b *Batch) bool { return c.put(ctx, store.MarkID{}, b) }
+func (c *Cache) Offer(ctx context.Context, b *Batch) bool { return c.put(ctx, store.LeaseID{}, b) }
 
-func (c *Cache) put(ctx context.Context, id store.MarkID, b *Batch) bool {
+func (c *Cache) put(ctx context.Context, id store.LeaseID, b *Batch) bool {
 	if len(b.Keys) == 0 {
 		return true
 	}
 	began, errs := time.Now(), b.errs()
-	asked, failed := Ask(ctx, c.guard, errs, func(ctx context.Context) { c.cells.Put(ctx, id, b.Keys, b.Values, errs) })
+	asked, failed := Ask(ctx, c.breaker, errs, func(ctx context.Context) { c.cache.Put(ctx, id, b.Keys, b.Values, errs) })
 	if asked {
 		c.observe(Puts, len(b.Keys), failed, began)
 	}
@@ -179,13 +179,13 @@ func (c *Cache) put(ctx context.Context, id store.MarkID, b *Batch) bool {
 // Drop deletes a batch's entries and returns the number of failures; see b.Errs.
 func (c *Cache) Drop(ctx context.Context, b *Batch) (failed int) {
 	errs := b.errs()
-	_, failed = Ask(ctx, c.guard, errs, func(ctx context.Context) { c.cells.Drop(ctx, b.Keys, errs) })
+	_, failed = Ask(ctx, c.breaker, errs, func(ctx context.Context) { c.cache.Drop(ctx, b.Keys, errs) })
 	return failed
 }
 
 func (c *Cache) observe(kind string, n, failed int, began time.Time) {
-	if c.told != nil {
-		c.told(kind, n, failed, time.Since(began))
+	if c.observer != nil {
+		c.observer(kind, n, failed, time.Since(began))
 	}
 }
 
@@ -195,8 +195,8 @@ func (c *Cache) observe(kind string, n, failed int, began time.Time) {
 //
 // The breaker treats the request as failed only if every entry failed, because a partial failure may mean that just one
 // cluster node is down.
-func Ask(ctx context.Context, guard breaker.Breaker, errs []error, call func(context.Context)) (asked bool, failed int) {
-	err := guard.Do(ctx, func(ctx context.Context) error {
+func Ask(ctx context.Context, circuit breaker.Breaker, errs []error, call func(context.Context)) (asked bool, failed int) {
+	err := circuit.Do(ctx, func(ctx context.Context) error {
 		asked = true
 		call(ctx)
 		var last error
@@ -220,8 +220,8 @@ func Ask(ctx context.Context, guard breaker.Breaker, errs []error, call func(con
 }
 
 // Read is like Ask, for a call that returns cache entries.
-func Read(ctx context.Context, guard breaker.Breaker, out []store.Cell, call func(context.Context)) {
-	err := guard.Do(ctx, func(ctx context.Context) error {
+func Read(ctx context.Context, circuit breaker.Breaker, out []store.CacheEntry, call func(context.Context)) {
+	err := circuit.Do(ctx, func(ctx context.Context) error {
 		call(ctx)
 		var last error
 		for i := range out {
@@ -233,7 +233,7 @@ func Read(ctx context.Context, guard breaker.Breaker, out []store.Cell, call fun
 	})
 	if err != nil {
 		for i := range out {
-			out[i] = store.Cell{Err: err}
+			out[i] = store.CacheEntry{Err: err}
 		}
 	}
 }

@@ -23,14 +23,14 @@ func TestMain(m *testing.M) { containers.Main(m) }
 
 // parted is a Redis with one node that applies requests but never responds.
 type parted struct {
-	store.Cells
-	silent func(store.CellKey) bool
+	store.SharedCache
+	silent func(store.CacheKey) bool
 	calls  int
 }
 
 var errSilent = likes.Errorf(likes.ErrUnavailable, "no answer")
 
-func (p *parted) answer(keys []store.CellKey, out []error) {
+func (p *parted) answer(keys []store.CacheKey, out []error) {
 	p.calls++
 	for i, k := range keys {
 		if p.silent != nil && p.silent(k) {
@@ -39,29 +39,29 @@ func (p *parted) answer(keys []store.CellKey, out []error) {
 	}
 }
 
-func (p *parted) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
-	p.Cells.Get(ctx, keys, out)
+func (p *parted) Get(ctx context.Context, keys []store.CacheKey, out []store.CacheEntry) {
+	p.SharedCache.Get(ctx, keys, out)
 	errs := make([]error, len(keys))
 	p.answer(keys, errs)
 	for i, err := range errs {
 		if err != nil {
-			out[i] = store.Cell{Err: err}
+			out[i] = store.CacheEntry{Err: err}
 		}
 	}
 }
 
-func (p *parted) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey, out []error) {
-	p.Cells.Mark(ctx, id, keys, out)
+func (p *parted) TakeLeases(ctx context.Context, id store.LeaseID, keys []store.CacheKey, out []error) {
+	p.SharedCache.TakeLeases(ctx, id, keys, out)
 	p.answer(keys, out)
 }
 
-func (p *parted) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, values []store.CellValue, out []error) {
-	p.Cells.Put(ctx, id, keys, values, out)
+func (p *parted) Put(ctx context.Context, id store.LeaseID, keys []store.CacheKey, values []store.CacheValue, out []error) {
+	p.SharedCache.Put(ctx, id, keys, values, out)
 	p.answer(keys, out)
 }
 
-func (p *parted) Drop(ctx context.Context, keys []store.CellKey, out []error) {
-	p.Cells.Drop(ctx, keys, out)
+func (p *parted) Drop(ctx context.Context, keys []store.CacheKey, out []error) {
+	p.SharedCache.Drop(ctx, keys, out)
 	p.answer(keys, out)
 }
 
@@ -108,7 +108,7 @@ func newRig(t *testing.T) *rig {
 	db, err := redis.Open(t.Context(), c)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, db.Close()) })
-	r := &rig{redis: parted{Cells: db}}
+	r := &rig{redis: parted{SharedCache: db}}
 	r.Cache = sharedcache.New(&r.redis, &r.guard, func(kind string, n, failed int, took time.Duration) {
 		require.GreaterOrEqual(t, took, time.Duration(0))
 		r.told = append(r.told, round{kind, n, failed})
@@ -116,12 +116,12 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func key(id int) store.CellKey {
-	return store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(id)}}
+func key(id int) store.CacheKey {
+	return store.CacheKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(id)}}
 }
 
-func value(version int64) store.CellValue {
-	return store.CellValue{Epoch: 1, Version: version, N: 10 * version}
+func value(version int64) store.CacheValue {
+	return store.CacheValue{Epoch: 1, Version: version, N: 10 * version}
 }
 
 func batch(version int64, ids ...int) *sharedcache.Batch {
@@ -136,8 +136,8 @@ func batch(version int64, ids ...int) *sharedcache.Batch {
 func (r *rig) holds(t *testing.T, ids ...int) (versions []int64) {
 	t.Helper()
 	for _, id := range ids {
-		var out [1]store.Cell
-		r.redis.Cells.Get(t.Context(), []store.CellKey{key(id)}, out[:])
+		var out [1]store.CacheEntry
+		r.redis.SharedCache.Get(t.Context(), []store.CacheKey{key(id)}, out[:])
 		require.NoError(t, out[0].Err)
 		versions = append(versions, out[0].Version)
 	}
@@ -157,14 +157,14 @@ func TestMarkAndPut_FillEmptyCellsAndOffersDoNot(t *testing.T) {
 	require.True(t, r.Offer(t.Context(), batch(3, 1)), "a cell that is not empty takes what is newer")
 	require.True(t, r.Offer(t.Context(), batch(1, 2)), "and nothing older")
 	require.Equal(t, []int64{3, 2}, r.holds(t, 1, 2))
-	got := r.Get(t.Context(), []store.CellKey{key(2), key(7), key(1)})
-	require.Equal(t, []store.Cell{{CellValue: value(2), Present: true}, {}, {CellValue: value(3), Present: true}}, got)
+	got := r.Get(t.Context(), []store.CacheKey{key(2), key(7), key(1)})
+	require.Equal(t, []store.CacheEntry{{CacheValue: value(2), Present: true}, {}, {CacheValue: value(3), Present: true}}, got)
 	require.Zero(t, r.Drop(t.Context(), batch(0, 1)))
 	require.Equal(t, []int64{0, 2}, r.holds(t, 1, 2))
-	require.Equal(t, []round{{sharedcache.Puts, 2, 0}, {sharedcache.Marks, 2, 0}, {sharedcache.Puts, 2, 0}, {sharedcache.Puts, 1, 0}, {sharedcache.Puts, 1, 0}}, r.told)
+	require.Equal(t, []round{{sharedcache.Puts, 2, 0}, {sharedcache.Leases, 2, 0}, {sharedcache.Puts, 2, 0}, {sharedcache.Puts, 1, 0}, {sharedcache.Puts, 1, 0}}, r.told)
 
 	// Another instance's mark is not this one's.
-	other := sharedcache.New(r.redis.Cells, nil, nil)
+	other := sharedcache.New(r.redis.SharedCache, nil, nil)
 	require.True(t, other.Mark(t.Context(), batch(0, 9)).Placed())
 	require.True(t, r.Put(t.Context(), m, batch(4, 9)))
 	require.Equal(t, []int64{0}, r.holds(t, 9))
@@ -174,7 +174,7 @@ func TestMarkAndPut_FillEmptyCellsAndOffersDoNot(t *testing.T) {
 func TestPut_UsesNoMarkThatIsNotSure(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	r.redis.silent = func(k store.CellKey) bool { return k.Item.ID == 2 }
+	r.redis.silent = func(k store.CacheKey) bool { return k.Item.ID == 2 }
 	b := batch(1, 1, 2, 3)
 	m := r.Mark(t.Context(), b)
 	r.redis.silent = nil
@@ -182,7 +182,7 @@ func TestPut_UsesNoMarkThatIsNotSure(t *testing.T) {
 	b.Add(key(4), value(1))
 	require.True(t, r.Put(t.Context(), m, b))
 	require.Equal(t, []int64{1, 0, 1, 0}, r.holds(t, 1, 2, 3, 4))
-	require.Equal(t, []round{{sharedcache.Marks, 3, 1}, {sharedcache.Puts, 3, 0}, {sharedcache.Puts, 1, 0}}, r.told)
+	require.Equal(t, []round{{sharedcache.Leases, 3, 1}, {sharedcache.Puts, 3, 0}, {sharedcache.Puts, 1, 0}}, r.told)
 }
 
 func TestAPartThatIsSilentIsNotTheWholeCache(t *testing.T) {
@@ -190,7 +190,7 @@ func TestAPartThatIsSilentIsNotTheWholeCache(t *testing.T) {
 	r := newRig(t)
 	b := batch(1, 1, 2)
 	require.True(t, r.Put(t.Context(), r.Mark(t.Context(), b), b))
-	r.redis.silent = func(k store.CellKey) bool { return k.Item.ID == 2 }
+	r.redis.silent = func(k store.CacheKey) bool { return k.Item.ID == 2 }
 	r.guard.ended = nil
 	got := r.Get(t.Context(), b.Keys)
 	require.NoError(t, got[0].Err)
@@ -202,7 +202,7 @@ func TestAPartThatIsSilentIsNotTheWholeCache(t *testing.T) {
 	require.Equal(t, 1, r.Drop(t.Context(), batch(0, 1, 2)))
 	require.Equal(t, []error{nil, nil, nil}, r.guard.ended, "half of it answers")
 
-	r.redis.silent = func(store.CellKey) bool { return true }
+	r.redis.silent = func(store.CacheKey) bool { return true }
 	r.guard.ended = nil
 	for _, c := range r.Get(t.Context(), b.Keys) {
 		require.ErrorIs(t, c.Err, errSilent)

@@ -13,16 +13,16 @@ import (
 // ChangeLog is the client. A nil ChangeLog announces nothing.
 type ChangeLog struct {
 	localcache.ChangeLog
-	guard breaker.Breaker
+	breaker breaker.Breaker
 }
 
 // ChangeLogOf returns the log of a shared cache, or nil if it has none.
-func ChangeLogOf(shared store.Cells, guard breaker.Breaker) *ChangeLog {
+func ChangeLogOf(shared store.SharedCache, circuit breaker.Breaker) *ChangeLog {
 	cache, ok := shared.(localcache.ChangeLog)
 	if !ok {
 		return nil
 	}
-	return &ChangeLog{ChangeLog: cache, guard: breaker.OrTrusted(guard)}
+	return &ChangeLog{ChangeLog: cache, breaker: breaker.OrTrusted(circuit)}
 }
 
 // Announce implements [localcache.ChangeLog]. The log is on one node, so its failures do not count for the circuit breaker.
@@ -30,7 +30,7 @@ func (l *ChangeLog) Announce(ctx context.Context, keys []store.Key) error {
 	switch {
 	case l == nil || len(keys) == 0:
 		return nil
-	case !l.guard.Up():
+	case !l.breaker.Up():
 		return likes.Errorf(likes.ErrUnavailable, "the cache is down")
 	}
 	return l.ChangeLog.Announce(ctx, keys)
@@ -45,7 +45,7 @@ func (l *ChangeLog) AnnounceCompared(ctx context.Context, keys []store.Key, dryR
 }
 
 // AppendCounts appends the keys of those cache entries that are counts.
-func AppendCounts(to []store.Key, entries []store.CellKey) []store.Key {
+func AppendCounts(to []store.Key, entries []store.CacheKey) []store.Key {
 	for _, k := range entries {
 		if k.User == 0 {
 			to = append(to, store.KeyOf(k))

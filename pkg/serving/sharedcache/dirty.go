@@ -6,15 +6,15 @@ import (
 )
 
 // counterOf returns the counter's cache key, given the key of an edge or a counter.
-func counterOf(k store.CellKey) store.CellKey {
-	return store.CellKey{Counter: k.Counter, Item: k.Item}
+func counterOf(k store.CacheKey) store.CacheKey {
+	return store.CacheKey{Counter: k.Counter, Item: k.Item}
 }
 
 // DirtyKeys returns the cache keys of the counters and edges that the rows refer to,
 // without duplicates. The rows come from a [store.DirtyLog].
-func DirtyKeys(rows []store.Dirty) (counters, edges []store.CellKey) {
+func DirtyKeys(rows []store.Dirty) (counters, edges []store.CacheKey) {
 	known := make(map[likes.Edge]struct{})
-	add := func(to []store.CellKey, k store.CellKey) []store.CellKey {
+	add := func(to []store.CacheKey, k store.CacheKey) []store.CacheKey {
 		if _, ok := known[k]; ok {
 			return to
 		}
@@ -33,7 +33,7 @@ func DirtyKeys(rows []store.Dirty) (counters, edges []store.CellKey) {
 }
 
 // Cleaned returns the ids of the dirty rows whose cache entries were all updated successfully.
-func Cleaned(rows []store.Dirty, failed map[store.CellKey]bool) (ids []int64) {
+func Cleaned(rows []store.Dirty, failed map[store.CacheKey]bool) (ids []int64) {
 	for _, row := range rows {
 		ok := true
 		for _, k := range row.Keys {

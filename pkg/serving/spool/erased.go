@@ -22,7 +22,7 @@ const (
 
 // ForgetErased periodically deletes the rejected entries of users that another
 // process has erased. It runs until the context ends.
-func (s *Spool) ForgetErased(ctx context.Context, people store.People, log *slog.Logger) {
+func (s *Spool) ForgetErased(ctx context.Context, people store.Users, log *slog.Logger) {
 	job := lifecycle.Job{
 		Name:    "spool's erasures",
 		Warning: "could not check whether rejected operations in the spool belong to erased users; will retry",
@@ -40,7 +40,7 @@ func (s *Spool) ForgetErased(ctx context.Context, people store.People, log *slog
 }
 
 // forgetErased looks up every user who has rejected entries, and deletes the entries if the user has been erased.
-func (s *Spool) forgetErased(ctx context.Context, people store.People) (removed int, err error) {
+func (s *Spool) forgetErased(ctx context.Context, people store.Users) (removed int, err error) {
 	for after := likes.UserID(0); ; {
 		users, err := s.RejectedUsers(ctx, after, forgetStep)
 		if err != nil || len(users) == 0 {

@@ -133,7 +133,7 @@ func (s *Store) ReadCounts(ctx context.Context, q store.CountQuery) (store.Count
 			out.Counts[i].N = bigint(v[2])
 			out.Counts[i].Version = bigint(v[3])
 		case 2:
-			out.Floors[i] = store.MergeAnnounced + store.Floor(bigint(v[2])) //nolint:gosec // the column is 0 or 1
+			out.ErasureStates[i] = store.MergeAnnounced + store.ErasureState(bigint(v[2])) //nolint:gosec // the column is 0 or 1
 		default:
 			out.Next[i] = bigint(v[2])
 			out.Redo[i] = bytes.Clone(v[4])
@@ -171,7 +171,7 @@ func shapeColumns(s *store.Shape) []any {
 }
 
 // ClearRedo implements [store.CountLedger].
-func (s *Store) ClearRedo(ctx context.Context, topic string, of store.Share) error {
+func (s *Store) ClearRedo(ctx context.Context, topic string, of store.PartitionLease) error {
 	return s.change(ctx, "clear a redo record", clearRedoSQL, topic, of.Partition, of.Epoch, of.Next)
 }
 

@@ -64,7 +64,7 @@ func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]stor
 		rows = rows[:0]
 	}, func(row [][]byte) {
 		d := store.Dirty{ID: dirtyID(epoch, bigint(row[0]))}
-		elements(row[1], func(_ int, e []byte) { d.Keys = append(d.Keys, store.CellKey{Counter: likes.Counter(smallint(e))}) })
+		elements(row[1], func(_ int, e []byte) { d.Keys = append(d.Keys, store.CacheKey{Counter: likes.Counter(smallint(e))}) })
 		elements(row[2], func(i int, e []byte) { d.Keys[i].Item.Type = likes.ItemType(smallint(e)) })
 		elements(row[3], func(i int, e []byte) { d.Keys[i].Item.ID = likes.ItemID(bigint(e)) })
 		elements(row[4], func(i int, e []byte) { d.Keys[i].User = likes.UserID(bigint(e)) })
@@ -77,7 +77,7 @@ func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]stor
 }
 
 // State implements [store.DirtyLog] with one statement.
-func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
+func (s *Store) State(ctx context.Context, keys []store.CacheKey, out []store.CacheValue) error {
 	if len(keys) == 0 {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 		p.uuids(len(edges), func(i int) [16]byte { return s.hash(keys[edges[i]].User) })
 	}, func(epoch likes.Epoch) {
 		for i := range keys {
-			out[i] = store.CellValue{Epoch: epoch}
+			out[i] = store.CacheValue{Epoch: epoch}
 		}
 	}, func(row [][]byte) {
 		v := &out[bigint(row[0])-1]

@@ -108,7 +108,7 @@ func takeRelation(ctx context.Context, tx pgx.Tx, r tables.Relation, user, into 
 	return int64(len(rows)), err
 }
 
-// StepErase implements [store.People] with one transaction. When the user has no rows left, it waits for any writes
+// StepErase implements [store.Users] with one transaction. When the user has no rows left, it waits for any writes
 // that began before the erasure, since they could add rows. It then finishes the erasure in a second transaction.
 // StepErase cannot rely on the same wait in BeginErase, because that call may have been interrupted by a crash.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {

@@ -51,7 +51,7 @@ func (s *Store) WalkUser(ctx context.Context, user likes.UserID, visit func([]li
 }
 
 // MarkDirty inserts a dirty row.
-func (s *Store) MarkDirty(ctx context.Context, keys []store.CellKey) error {
+func (s *Store) MarkDirty(ctx context.Context, keys []store.CacheKey) error {
 	n := len(keys)
 	counters, types, items, users := make([]int64, n), make([]int64, n), make([]int64, n), make([]int64, n)
 	for i, k := range keys {

@@ -118,7 +118,7 @@ func TestPromotionLosesNothing(t *testing.T) {
 	require.NoError(t, s.Clean(t.Context(), []int64{left}))
 	rows, err := s.Dirty(t.Context(), 0, store.MaxDirty)
 	require.NoError(t, err)
-	require.Equal(t, []store.CellKey{like(2, 1000).Edge}, rows[1].Keys)
+	require.Equal(t, []store.CacheKey{like(2, 1000).Edge}, rows[1].Keys)
 
 	// The old primary takes connections again, and is the first host: not used.
 	pair.Primary.Start(t)

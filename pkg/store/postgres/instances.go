@@ -41,13 +41,13 @@ func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id ui
 		if _, err := tx.Exec(ctx, lockInstancesSQL); err != nil {
 			return fmt.Errorf("wait for others: %w", err)
 		}
-		none, err := noRow(tx.QueryRow(ctx, renewInstanceSQL, ask.Holder, ask.Life).Scan(&id))
+		none, err := noRow(tx.QueryRow(ctx, renewInstanceSQL, ask.Holder, ask.TTL).Scan(&id))
 		if err != nil || !none {
 			return err
 		}
-		none, err = noRow(tx.QueryRow(ctx, takeInstanceSQL, ask.Holder, ask.Life, ask.Rest, store.InstanceIDs).Scan(&id))
+		none, err = noRow(tx.QueryRow(ctx, takeInstanceSQL, ask.Holder, ask.TTL, ask.Rest, store.InstanceIDs).Scan(&id))
 		if none && ask.NoRegions {
-			none, err = noRow(tx.QueryRow(ctx, takeInstanceSQL, ask.Holder, ask.Life, ask.Rest, likes.MaxInstance+1).Scan(&id))
+			none, err = noRow(tx.QueryRow(ctx, takeInstanceSQL, ask.Holder, ask.TTL, ask.Rest, likes.MaxInstance+1).Scan(&id))
 		}
 		if none {
 			return &refusedError{store.ErrNoInstance()}

@@ -56,7 +56,7 @@ func TestADatabaseThatIsAwayIsOpenedLate(t *testing.T) {
 	}
 	require.ErrorIs(t, count(s), likes.ErrUnavailable)
 	require.ErrorIs(t, commit(t.Context(), s, like(1, 1)), likes.ErrUnavailable, "surely nothing was written")
-	_, err = s.LeaseInstance(t.Context(), store.InstanceAsk{Holder: "a", Life: time.Minute})
+	_, err = s.LeaseInstance(t.Context(), store.InstanceAsk{Holder: "a", TTL: time.Minute})
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 
 	server.Start(t)

@@ -35,7 +35,7 @@ func encodeAdvances(p *params, w store.Window) {
 	p.int8s(n, func(i int) int64 { return as[i].From })
 	p.int8s(n, func(i int) int64 { return as[i].To })
 	p.byteas(n, func(i int, b []byte) []byte { return appendKeys(b, as[i].Unpublished) })
-	p.int8(w.Life.Microseconds())
+	p.int8(w.TTL.Microseconds())
 	encodeCauses(p, w.Writes)
 }
 
@@ -59,12 +59,12 @@ func parseKeys(b []byte) (keys []store.Key) {
 }
 
 // lease runs a statement that returns an aggregator's partition leases. Only a renewal names the last ones.
-func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk, last []store.Share) (shares []store.Share, err error) {
+func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk, last []store.PartitionLease) (shares []store.PartitionLease, err error) {
 	err = s.write(ctx, "lease partitions of topic "+ask.Topic, func(p *params) {
 		p.text(ask.Topic)
 		p.int8(int64(ask.Partitions))
 		p.text(ask.Member)
-		p.int8(ask.Life.Microseconds())
+		p.int8(ask.TTL.Microseconds())
 		p.bool(ask.Blind)
 		if len(last) > 0 {
 			p.int2s(len(last), func(i int) int16 { return int16(last[i].Partition) }) //nolint:gosec // partition numbers fit in 16 bits
@@ -76,8 +76,8 @@ func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk,
 	return shares, err
 }
 
-func shareOf(v [][]byte) store.Share {
-	return store.Share{Partition: int(smallint(v[0])), Epoch: bigint(v[1]), Next: bigint(v[2]), Unpublished: parseKeys(v[3])}
+func shareOf(v [][]byte) store.PartitionLease {
+	return store.PartitionLease{Partition: int(smallint(v[0])), Epoch: bigint(v[1]), Next: bigint(v[2]), Unpublished: parseKeys(v[3])}
 }
 
 // Leave implements [store.Ledger].
@@ -109,7 +109,7 @@ func (s *Store) Rewind(ctx context.Context, topic string, partition int, to int6
 func (s *Store) Progress(ctx context.Context, topic string) (all []store.Progress, err error) {
 	err = s.read(ctx, "read how far topic "+topic+" is applied", progressStatement, func(p *params) { p.text(topic) },
 		func(v [][]byte) {
-			p := store.Progress{Share: shareOf(v), Member: string(v[4])}
+			p := store.Progress{PartitionLease: shareOf(v), Member: string(v[4])}
 			if p.Member != "" {
 				p.Until = timestamp(v[5])
 			}

@@ -38,7 +38,7 @@ func benchmarkWindow(b *testing.B, server *containers.Postgres, mix, kind string
 	shares := lease(b, s, partitions)
 	ws, out := make([]store.Write, size), make([]store.Written, size)
 	random, user := rand.New(rand.NewPCG(1, 9)), int64(0)
-	w := store.Window{Topic: topic, Life: life, Writes: ws, Advances: make([]store.Advance, partitions)}
+	w := store.Window{Topic: topic, TTL: life, Writes: ws, Advances: make([]store.Advance, partitions)}
 	before, busy := server.WALStats(b), server.CPU(b)
 	b.ReportAllocs()
 	b.ResetTimer()

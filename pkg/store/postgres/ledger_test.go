@@ -22,17 +22,17 @@ const (
 )
 
 // lease takes all partitions.
-func lease(t testing.TB, s store.Ledger, partitions int) []store.Share {
+func lease(t testing.TB, s store.Ledger, partitions int) []store.PartitionLease {
 	t.Helper()
-	shares, err := s.Lease(t.Context(), store.LeaseAsk{Topic: topic, Partitions: partitions, Member: "a", Life: life})
+	shares, err := s.Lease(t.Context(), store.LeaseAsk{Topic: topic, Partitions: partitions, Member: "a", TTL: life})
 	require.NoError(t, err)
 	return shares
 }
 
 // window moves one share over some writes, which are in order.
-func window(s store.Share, to int64, ws ...store.Write) store.Window {
+func window(s store.PartitionLease, to int64, ws ...store.Write) store.Window {
 	return store.Window{
-		Topic: topic, Life: life, Writes: ws,
+		Topic: topic, TTL: life, Writes: ws,
 		Advances: []store.Advance{{Partition: s.Partition, Epoch: s.Epoch, From: s.Next, To: to}},
 	}
 }
@@ -193,7 +193,7 @@ func TestLeasesFromAFasterClockHaveEnded(t *testing.T) {
 	lease(t, r, 4)
 	require.NoError(t, r.Exec(t.Context(), "update likectl_log set until = until + interval '5 minutes'"))
 	require.NoError(t, r.Exec(t.Context(), "update likectl_members set until = until + interval '5 minutes'"))
-	shares, err := r.Lease(t.Context(), store.LeaseAsk{Topic: topic, Partitions: 4, Member: "b", Life: time.Second})
+	shares, err := r.Lease(t.Context(), store.LeaseAsk{Topic: topic, Partitions: 4, Member: "b", TTL: time.Second})
 	require.NoError(t, err)
 	require.Len(t, shares, 4)
 	require.Equal(t, int64(2), shares[0].Epoch, "whoever lives after all is fenced")
@@ -206,7 +206,7 @@ func TestWhoIsBlindLeavesItToOthers(t *testing.T) {
 	r := newCached(t, containers.SharedPostgres(t))
 	held := func(member string, blind bool) int {
 		t.Helper()
-		shares, err := r.Lease(t.Context(), store.LeaseAsk{Topic: topic, Partitions: 4, Member: member, Life: time.Minute, Blind: blind})
+		shares, err := r.Lease(t.Context(), store.LeaseAsk{Topic: topic, Partitions: 4, Member: member, TTL: time.Minute, Blind: blind})
 		require.NoError(t, err)
 		return len(shares)
 	}

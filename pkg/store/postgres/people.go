@@ -40,10 +40,10 @@ select user_id from erasures where finished_at is null order by begun_at, user_h
 	remainsSQL = "select count(*) filter (where liked), count(*) filter (where not liked), %s from edges where user_id = $1::bigint"
 )
 
-// HashUser implements [store.People].
+// HashUser implements [store.Users].
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.hash(user) }
 
-// BeginErase implements [store.People]. Calls are serialized, so that a merge's target cannot be erased concurrently.
+// BeginErase implements [store.Users]. Calls are serialized, so that a merge's target cannot be erased concurrently.
 func (s *Store) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if err := store.CheckErase(users, into); err != nil {
 		return err
@@ -147,7 +147,7 @@ func (s *Store) erasure(ctx context.Context, db querier, user likes.UserID, lock
 	return e, true, nil
 }
 
-// Erasure implements [store.People].
+// Erasure implements [store.Users].
 func (s *Store) Erasure(ctx context.Context, user likes.UserID) (e store.Erasure, there bool, err error) {
 	err = s.smallRead(ctx, "read an erasure", func(ctx context.Context) (err error) {
 		e, there, err = s.erasure(ctx, &s.pool, user, "")
@@ -156,7 +156,7 @@ func (s *Store) Erasure(ctx context.Context, user likes.UserID) (e store.Erasure
 	return e, there, err
 }
 
-// Unfinished implements [store.People], oldest first.
+// Unfinished implements [store.Users], oldest first.
 func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID, err error) {
 	if err := store.CheckStep(limit); err != nil {
 		return nil, err
@@ -170,7 +170,7 @@ func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID
 	return users, err
 }
 
-// Remains implements [store.People].
+// Remains implements [store.Users].
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (rest store.Remains, err error) {
 	err = s.withLongTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		rest, err = remains(ctx, tx, user)

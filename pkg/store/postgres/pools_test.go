@@ -143,7 +143,7 @@ func TestReadsLeaveConnectionsToWrites(t *testing.T) {
 	require.NoError(t, commit(ctx, s, like(1, 1)))
 	_, err = s.Dirty(store.Passing(ctx), 0, 1)
 	require.NoError(t, err, "nor those who find out whether the cache may be read")
-	require.NoError(t, s.State(store.Passing(ctx), []store.CellKey{{Counter: likes.Likes, Item: key.Item}}, make([]store.CellValue, 1)))
+	require.NoError(t, s.State(store.Passing(ctx), []store.CacheKey{{Counter: likes.Likes, Item: key.Item}}, make([]store.CacheValue, 1)))
 	require.NoError(t, tx.Rollback(t.Context()))
 	done.Wait()
 	close(errs)

@@ -19,7 +19,7 @@ returning h.partition, h.epoch, h.next`
 
 // ClearRedos is like [Store.ClearRedo], but handles several partitions in one transaction. It skips partitions that are
 // locked, and returns the ones that it cleared.
-func (s *Store) ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error) {
+func (s *Store) ClearRedos(ctx context.Context, topic string, of []store.PartitionLease) (cleared []store.PartitionLease, err error) {
 	partitions, epochs, offsets := make([]int64, len(of)), make([]int64, len(of)), make([]int64, len(of))
 	for i, share := range of {
 		partitions[i], epochs[i], offsets[i] = int64(share.Partition), share.Epoch, share.Next
@@ -29,7 +29,7 @@ func (s *Store) ClearRedos(ctx context.Context, topic string, of []store.Share) 
 		if err != nil {
 			return err
 		}
-		cleared, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (share store.Share, err error) {
+		cleared, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (share store.PartitionLease, err error) {
 			err = r.Scan(&share.Partition, &share.Epoch, &share.Next)
 			return share, err
 		})

@@ -30,7 +30,7 @@ const renewStatement = "likectl_renew"
 type leaseHolder struct{ topic, member string }
 
 // Lease implements [store.Ledger].
-func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
+func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.PartitionLease, error) {
 	if err := ask.Check(); err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, e
 	// A failed call may have taken partitions, so only a successful one is remembered.
 	holder := leaseHolder{ask.Topic, ask.Member}
 	remembered, _ := s.leased.LoadAndDelete(holder)
-	last, _ := remembered.([]store.Share)
+	last, _ := remembered.([]store.PartitionLease)
 	shares, err := s.renew(ctx, ask, last)
 	if err == nil && len(shares) == 0 {
 		shares, err = s.lease(ctx, leaseStatement, ask, nil)
@@ -51,7 +51,7 @@ func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, e
 	return shares, err
 }
 
-func (s *Store) renew(ctx context.Context, ask store.LeaseAsk, last []store.Share) ([]store.Share, error) {
+func (s *Store) renew(ctx context.Context, ask store.LeaseAsk, last []store.PartitionLease) ([]store.PartitionLease, error) {
 	if len(last) == 0 {
 		return nil, nil
 	}

@@ -77,7 +77,7 @@ var (
 	_ store.ItemTypes = (*Store)(nil)
 	_ store.Catalog   = (*Store)(nil)
 	_ store.Owner     = (*Store)(nil)
-	_ store.People    = (*Store)(nil)
+	_ store.Users     = (*Store)(nil)
 	_ store.Merges    = (*Store)(nil)
 	_ store.DirtyLog  = (*Store)(nil)
 )

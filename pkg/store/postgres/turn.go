@@ -10,8 +10,8 @@ import (
 )
 
 var (
-	_ store.Turns   = (*Store)(nil)
-	_ store.Sampler = (*Store)(nil)
+	_ store.JobLocks = (*Store)(nil)
+	_ store.Sampler  = (*Store)(nil)
 )
 
 // jobLockSQL takes a job lock, unless the lock was taken within the interval $2. Only one of several concurrent callers
@@ -21,8 +21,8 @@ insert into likectl_turns as t (name, taken_at) values ($1, clock_timestamp())
 on conflict (name) do update set taken_at = excluded.taken_at where t.taken_at <= excluded.taken_at - $2::interval
 returning true`
 
-// Turn implements [store.Turns] by the server's clock.
-func (s *Store) Turn(ctx context.Context, name string, every time.Duration) (taken bool, err error) {
+// LockRound implements [store.JobLocks] by the server's clock.
+func (s *Store) LockRound(ctx context.Context, name string, every time.Duration) (taken bool, err error) {
 	err = s.transact(ctx, "take a job lock", func(tx pgx.Tx) error {
 		none, err := noRow(tx.QueryRow(ctx, jobLockSQL, name, every).Scan(&taken))
 		taken = taken && !none

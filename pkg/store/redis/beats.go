@@ -25,9 +25,9 @@ import (
 // A release ignores the fields that it does not know. So the second and third count only if they repeat the time of the first.
 const appliedSuffix, setsSuffix, partialSuffix, checkpointSuffix = ":applied", ":sets", ":partial", ":checkpoint"
 
-// beatScript stores each value that is newer than the stored one. ARGV has four entries for each: the field, its value,
+// heartbeatScript stores each value that is newer than the stored one. ARGV has four entries for each: the field, its value,
 // and the values of :applied and :sets if it is a main field. Unix microseconds are below 2^53, so Lua compares them exactly.
-var beatScript = driver.NewScript(`
+var heartbeatScript = driver.NewScript(`
 for i = 1, #ARGV, 4 do
   local field, value = ARGV[i], ARGV[i + 1]
   local old = redis.call('HGET', KEYS[1], field)
@@ -42,42 +42,42 @@ for i = 1, #ARGV, 4 do
 end
 return 1`)
 
-var _ store.Beats = (*Store)(nil)
+var _ store.Heartbeats = (*Store)(nil)
 
-func (s *Store) beatsKey() string { return s.cfg.Prefix + "beats" }
+func (s *Store) heartbeatsKey() string { return s.cfg.Prefix + "beats" }
 
-// Beat implements [store.Beats].
-func (s *Store) Beat(ctx context.Context, beats []store.Beat) error {
-	return s.beatIn(ctx, s.beatsKey(), beats)
+// Heartbeat implements [store.Heartbeats].
+func (s *Store) Heartbeat(ctx context.Context, heartbeats []store.Heartbeat) error {
+	return s.heartbeatIn(ctx, s.heartbeatsKey(), heartbeats)
 }
 
-func (s *Store) beatIn(ctx context.Context, key string, beats []store.Beat) error {
-	if len(beats) == 0 {
+func (s *Store) heartbeatIn(ctx context.Context, key string, heartbeats []store.Heartbeat) error {
+	if len(heartbeats) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	args := make([]any, 0, 8*len(beats))
-	for _, b := range beats {
+	args := make([]any, 0, 8*len(heartbeats))
+	for _, b := range heartbeats {
 		if b.At.Before(time.Unix(0, 0)) || b.Epoch < 0 || micros(b.Applied) < 0 {
 			return likes.Errorf(likes.ErrInvalid, "beat of database %d, partition %d: at %v in epoch %d, the log applied up to %v",
-				b.Cluster, b.Partition, b.At, b.Epoch, b.Applied)
+				b.Database, b.Partition, b.At, b.Epoch, b.Applied)
 		}
-		args = appendBeat(args, b)
+		args = appendHeartbeat(args, b)
 	}
 	if err := s.gate.refusal(); err != nil {
 		return writeErr("put", "cluster", err)
 	}
-	if err := beatScript.Run(ctx, s.client, []string{key}, args...).Err(); err != nil {
+	if err := heartbeatScript.Run(ctx, s.client, []string{key}, args...).Err(); err != nil {
 		s.failed(ctx, nil, err)
-		return likes.Errorf(likes.ErrUncertain, "write %d heartbeats to %s: %w", len(beats), s, err)
+		return likes.Errorf(likes.ErrUncertain, "write %d heartbeats to %s: %w", len(heartbeats), s, err)
 	}
 	return nil
 }
 
-// appendBeat appends the arguments of beatScript.
-func appendBeat(args []any, b store.Beat) []any {
-	field := joinNumbers(int64(b.Cluster), int64(b.Partition))
+// appendHeartbeat appends the arguments of heartbeatScript.
+func appendHeartbeat(args []any, b store.Heartbeat) []any {
+	field := joinNumbers(int64(b.Database), int64(b.Partition))
 	at := b.At.UnixMicro()
 	if b.Partial {
 		value := fmt.Sprintf("%s:%x", joinNumbers(at, int64(b.Epoch), micros(b.Applied), b.SetRun), b.PendingSets)
@@ -90,55 +90,55 @@ func appendBeat(args []any, b store.Beat) []any {
 	return args
 }
 
-// Beats implements [store.Beats]. It skips malformed heartbeats, which is safe because readers then bypass the cache.
-func (s *Store) Beats(ctx context.Context) ([]store.Beat, error) {
+// Heartbeats implements [store.Heartbeats]. It skips malformed heartbeats, which is safe because readers then bypass the cache.
+func (s *Store) Heartbeats(ctx context.Context) ([]store.Heartbeat, error) {
 	if err := s.gate.refusal(); err != nil {
 		return nil, readErr("cluster", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	fields, err := s.client.HGetAll(ctx, s.beatsKey()).Result()
+	fields, err := s.client.HGetAll(ctx, s.heartbeatsKey()).Result()
 	if err != nil {
 		s.failed(ctx, nil, err)
 		return nil, likes.Errorf(likes.ErrUnavailable, "read heartbeats in %s: %w", s, err)
 	}
-	return parseBeats(fields), nil
+	return parseHeartbeats(fields), nil
 }
 
-func parseBeats(fields map[string]string) []store.Beat {
-	beats := make([]store.Beat, 0, len(fields)/3)
+func parseHeartbeats(fields map[string]string) []store.Heartbeat {
+	heartbeats := make([]store.Heartbeat, 0, len(fields)/3)
 	for field, value := range fields {
 		place, partial := strings.CutSuffix(field, partialSuffix)
 		var cluster, partition int64
 		if !splitNumbers(place, &cluster, &partition) {
 			continue
 		}
-		var b store.Beat
+		var b store.Heartbeat
 		var ok bool
 		if partial {
-			b, ok = parsePartialBeat(value)
+			b, ok = parsePartialHeartbeat(value)
 		} else {
-			b, ok = parseWholeBeat(fields, field)
+			b, ok = parseWholeHeartbeat(fields, field)
 		}
 		if ok {
-			b.Cluster = int(cluster)
+			b.Database = int(cluster)
 			b.Partition = int(partition)
-			beats = append(beats, b)
+			heartbeats = append(heartbeats, b)
 		}
 	}
-	return beats
+	return heartbeats
 }
 
-func parseWholeBeat(fields map[string]string, field string) (store.Beat, bool) {
+func parseWholeHeartbeat(fields map[string]string, field string) (store.Heartbeat, bool) {
 	var at, epoch, of, applied, run, next int64
 	if !splitNumbers(fields[field], &at, &epoch) {
-		return store.Beat{}, false
+		return store.Heartbeat{}, false
 	}
 	if !splitNumbers(fields[field+appliedSuffix], &of, &applied) || of != at {
-		return store.Beat{}, false
+		return store.Heartbeat{}, false
 	}
 
-	b := store.Beat{At: time.UnixMicro(at).UTC(), Epoch: likes.Epoch(epoch), Applied: fromMicros(applied)}
+	b := store.Heartbeat{At: time.UnixMicro(at).UTC(), Epoch: likes.Epoch(epoch), Applied: fromMicros(applied)}
 	if splitNumbers(fields[field+setsSuffix], &of, &run) && of == at {
 		b.SetRun = run
 	}
@@ -148,15 +148,15 @@ func parseWholeBeat(fields map[string]string, field string) (store.Beat, bool) {
 	return b, true
 }
 
-func parsePartialBeat(value string) (store.Beat, bool) {
+func parsePartialHeartbeat(value string) (store.Heartbeat, bool) {
 	last := strings.LastIndexByte(value, ':')
 	pending, err := hex.DecodeString(value[last+1:])
 	if last < 0 || err != nil || len(pending) != len(store.SetSlots{}) {
-		return store.Beat{}, false
+		return store.Heartbeat{}, false
 	}
 	var at, epoch, applied, run int64
 	ok := splitNumbers(value[:last], &at, &epoch, &applied, &run)
-	return store.Beat{
+	return store.Heartbeat{
 		At: fromMicros(at), Epoch: likes.Epoch(epoch), Applied: fromMicros(applied), SetRun: run,
 		Partial: true, PendingSets: store.SetSlots(pending),
 	}, ok

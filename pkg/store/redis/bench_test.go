@@ -53,7 +53,7 @@ func BenchmarkCells(b *testing.B) {
 			s := settled(b, config(addrs(b)...))
 			keys := counters(500)
 			s.fill(value(1, 12345), keys...)
-			edges := make([]store.CellKey, 64)
+			edges := make([]store.CacheKey, 64)
 			for i := range edges {
 				edges[i] = edge(i+1, i+1)
 			}
@@ -73,12 +73,12 @@ func BenchmarkCells(b *testing.B) {
 				})
 			}
 			for _, n := range []int{1, 50, 500} {
-				out := make([]store.Cell, n)
+				out := make([]store.CacheEntry, n)
 				run("get/"+strconv.Itoa(n), func() { s.Get(b.Context(), keys[:n], out) })
 			}
 			for _, n := range []int{1, 64} {
-				errs, values := make([]error, 2*n), make([]store.CellValue, 2*n)
-				both := append(append([]store.CellKey{}, keys[:n]...), edges[:n]...)
+				errs, values := make([]error, 2*n), make([]store.CacheValue, 2*n)
+				both := append(append([]store.CacheKey{}, keys[:n]...), edges[:n]...)
 				version := int64(1)
 				run("mark+put of counter and edge/"+strconv.Itoa(n), func() {
 					id := newMark()
@@ -86,7 +86,7 @@ func BenchmarkCells(b *testing.B) {
 					for i := range values {
 						values[i] = value(version, 1)
 					}
-					s.Mark(b.Context(), id, both, errs)
+					s.TakeLeases(b.Context(), id, both, errs)
 					s.Put(b.Context(), id, both, values, errs)
 				})
 			}

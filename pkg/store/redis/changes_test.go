@@ -96,7 +96,7 @@ func TestChanges_CarryValuesUntilTheLogFills(t *testing.T) {
 	announce := func(n int) (sent, got []store.Key) {
 		changes := make([]localcache.Change, n)
 		for i, k := range counters(n) {
-			changes[i] = localcache.Change{Key: store.KeyOf(k), Value: store.CellValue{Epoch: 1 << 32, Version: int64(n - i), N: 7}, Read: time.Now()}
+			changes[i] = localcache.Change{Key: store.KeyOf(k), Value: store.CacheValue{Epoch: 1 << 32, Version: int64(n - i), N: 7}, Read: time.Now()}
 		}
 		sent = localcache.Announcement(changes)
 		require.NoError(t, r.Announce(t.Context(), sent))

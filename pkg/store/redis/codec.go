@@ -24,15 +24,15 @@ const (
 	minTextLen = labelLen + 2*wordLen + 1
 	maxTextLen = labelLen + 3*wordLen
 
-	valueField = "v"
-	markPrefix = 'm'
+	valueField  = "v"
+	leasePrefix = 'm'
 )
 
 const hexDigits = "0123456789abcdef"
 
 // appendKey appends an entry's key: e:COUNTER:TYPE:ID:USER for an edge, or c:COUNTER:TYPE:ID for a shard of a hot
 // counter, behind a Redis Cluster hash tag.
-func appendKey(b []byte, prefix string, k store.CellKey) []byte {
+func appendKey(b []byte, prefix string, k store.CacheKey) []byte {
 	b = append(b, prefix...)
 	if _, stripe := (store.Key{Counter: k.Counter}).Whole(); stripe >= 0 {
 		b = append(b, shardTag(k.Item, stripe)...)
@@ -52,7 +52,7 @@ func appendKey(b []byte, prefix string, k store.CellKey) []byte {
 }
 
 // appendValue appends the encoding of v to b. The label is the start of the node's replication id.
-func appendValue(b []byte, label string, v store.CellValue) []byte {
+func appendValue(b []byte, label string, v store.CacheValue) []byte {
 	b = append(b, label...)
 	b = appendWord(b, uint64(v.Epoch))            //nolint:gosec // checkOrder rejects a negative epoch
 	b = appendWord(b, uint64(v.Version))          //nolint:gosec // checkOrder rejects a negative version
@@ -67,7 +67,7 @@ func appendWord(b []byte, n uint64) []byte {
 }
 
 // parseValue is the inverse of appendValue. It returns false for malformed input.
-func parseValue(text string) (label string, v store.CellValue, ok bool) {
+func parseValue(text string) (label string, v store.CacheValue, ok bool) {
 	if len(text) < minTextLen || len(text) > maxTextLen {
 		return "", v, false
 	}
@@ -76,7 +76,7 @@ func parseValue(text string) (label string, v store.CellValue, ok bool) {
 	epoch, ok1 := parseWord(text[labelLen : labelLen+wordLen])
 	version, ok2 := parseWord(text[labelLen+wordLen : labelLen+2*wordLen])
 	n, ok3 := parseWord(text[labelLen+2*wordLen:])
-	v = store.CellValue{Epoch: likes.Epoch(epoch), Version: int64(version), N: int64(n)} //nolint:gosec // the signs are checked below; N may be negative
+	v = store.CacheValue{Epoch: likes.Epoch(epoch), Version: int64(version), N: int64(n)} //nolint:gosec // the signs are checked below; N may be negative
 	return label, v, ok0 && ok1 && ok2 && ok3 && v.Epoch >= 0 && v.Version >= 0
 }
 
@@ -95,10 +95,10 @@ func parseWord(s string) (n uint64, ok bool) {
 	return n, true
 }
 
-// markField returns the name of the hash field that stores a lease: "m" followed by the 16-byte lease id.
-func markField(id store.MarkID) string {
+// leaseField returns the name of the hash field that stores a lease: "m" followed by the 16-byte lease id.
+func leaseField(id store.LeaseID) string {
 	var b [1 + len(id)]byte
-	b[0] = markPrefix
+	b[0] = leasePrefix
 	copy(b[1:], id[:])
 	return string(b[:])
 }

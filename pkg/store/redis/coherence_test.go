@@ -19,13 +19,13 @@ type truth struct {
 	version int64
 }
 
-func (u *truth) read() store.CellValue {
+func (u *truth) read() store.CacheValue {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return value(u.version, u.version*10)
 }
 
-func (u *truth) change() store.CellValue {
+func (u *truth) change() store.CacheValue {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.version++
@@ -57,7 +57,7 @@ func TestWritersReadersAndEvictions(t *testing.T) {
 						note("evicted")
 					case 1, 2, 3: // write
 						id, out := newMark(), make([]error, 1)
-						s.Mark(t.Context(), id, keys[n:n+1], out)
+						s.TakeLeases(t.Context(), id, keys[n:n+1], out)
 						v := u.change()
 						if s.offer(id, v, k) != nil {
 							continue
@@ -77,7 +77,7 @@ func TestWritersReadersAndEvictions(t *testing.T) {
 						default:
 							note("miss")
 							id, out := newMark(), make([]error, 1)
-							s.Mark(t.Context(), id, keys[n:n+1], out)
+							s.TakeLeases(t.Context(), id, keys[n:n+1], out)
 							_ = s.offer(id, u.read(), k)
 						}
 					}
@@ -94,9 +94,9 @@ func TestWritersReadersAndEvictions(t *testing.T) {
 		for n, k := range keys {
 			for _, s := range instances {
 				if c := s.one(k); c.Present {
-					require.Equal(t, truths[n].read(), c.CellValue, "at rest")
+					require.Equal(t, truths[n].read(), c.CacheValue, "at rest")
 				}
-				require.False(t, s.one(k).Marked, "all took their marks away")
+				require.False(t, s.one(k).Leased, "all took their marks away")
 			}
 		}
 	})

@@ -1,4 +1,4 @@
-// Package redis implements the shared cache ([store.Cells]) on Redis 7 or Redis
+// Package redis implements the shared cache ([store.SharedCache]) on Redis 7 or Redis
 // Cluster, using go-redis. Everything in it can be reloaded from the database.
 //
 // # One key per entry

@@ -22,11 +22,11 @@ const scanBatch = 2000
 
 // Evict deletes every key that may hold one of the edges or counts, including the sets of the edges' users. The given
 // prefixes take the place of [Config.Prefix].
-func (s *Store) Evict(ctx context.Context, prefixes []string, keys []store.CellKey) error {
+func (s *Store) Evict(ctx context.Context, prefixes []string, keys []store.CacheKey) error {
 	var names [][]byte
 	for _, prefix := range prefixes {
 		for i, k := range keys {
-			names = append(names, cellNames(prefix, keys)(nil, i))
+			names = append(names, entryNames(prefix, keys)(nil, i))
 			if k.User == 0 {
 				continue
 			}

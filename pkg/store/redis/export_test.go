@@ -11,7 +11,7 @@ import (
 const (
 	YoungFor = youngFor
 	YoungTTL = youngTTL
-	MarkTTL  = markTTL
+	MarkTTL  = entryLeaseTTL
 )
 
 // Settle makes every history that is known now an old one, as if time had passed.
@@ -44,21 +44,21 @@ func (s *Store) Mislabel(label string) {
 }
 
 // Key is the name of a cell in Redis.
-func (s *Store) Key(k store.CellKey) string {
-	return string(cellNames(s.cfg.Prefix, []store.CellKey{k})(nil, 0))
+func (s *Store) Key(k store.CacheKey) string {
+	return string(entryNames(s.cfg.Prefix, []store.CacheKey{k})(nil, 0))
 }
 
 // TTL returns a value's time to live.
 func TTL(baseTTL time.Duration, young bool) time.Duration { return ttl(baseTTL, young) }
 
 // AppendValue and ParseValue are the text of values.
-func AppendValue(label string, v store.CellValue) string { return string(appendValue(nil, label, v)) }
+func AppendValue(label string, v store.CacheValue) string { return string(appendValue(nil, label, v)) }
 
 // ParseValue reads it.
-func ParseValue(text string) (string, store.CellValue, bool) { return parseValue(text) }
+func ParseValue(text string) (string, store.CacheValue, bool) { return parseValue(text) }
 
-// BeatsKey is the Redis key of the heartbeats.
-func (s *Store) BeatsKey() string { return s.beatsKey() }
+// HeartbeatsKey is the Redis key of the heartbeats.
+func (s *Store) HeartbeatsKey() string { return s.heartbeatsKey() }
 
 // AssumeStandalone treats a cluster as if a proxy hid it.
 func (s *Store) AssumeStandalone() { s.standalone.Store(true) }

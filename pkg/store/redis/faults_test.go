@@ -23,7 +23,7 @@ import (
 )
 
 // owned sorts cells into those of one node and the others.
-func (s cells) owned(addr string, n int) (its, others []store.CellKey) {
+func (s cells) owned(addr string, n int) (its, others []store.CacheKey) {
 	s.Helper()
 	for _, k := range counters(n) {
 		if s.masterOf(k) == addr {
@@ -71,7 +71,7 @@ func TestKilledMaster(t *testing.T) {
 						served.Add(1)
 					}
 				}
-				_ = s.offer(store.MarkID{}, value(5, 5), its[0])
+				_ = s.offer(store.LeaseID{}, value(5, 5), its[0])
 			}
 		})
 	}
@@ -90,7 +90,7 @@ func TestKilledMaster(t *testing.T) {
 	eventually(t, time.Minute, func() bool {
 		id := newMark()
 		out := make([]error, 1)
-		s.Mark(t.Context(), id, its[:1], out)
+		s.TakeLeases(t.Context(), id, its[:1], out)
 		return out[0] == nil && s.offer(id, value(6, 6), its[0]) == nil && s.get(its[0])[0].Present
 	}, "the killed master's cells never came back")
 	back := time.Since(killed)
@@ -125,9 +125,9 @@ func TestPausedNode(t *testing.T) {
 	its, others := s.owned(addr, 100)
 	eventually(t, time.Minute, func() bool { // under load a call may take longer
 		id := newMark()
-		all := append(append([]store.CellKey{}, its...), others...)
+		all := append(append([]store.CacheKey{}, its...), others...)
 		out := make([]error, len(all))
-		s.Mark(t.Context(), id, all, out)
+		s.TakeLeases(t.Context(), id, all, out)
 		_ = s.offer(id, value(1, 1), all...)
 		return s.present(all) == len(all)
 	}, "fill")
@@ -141,7 +141,7 @@ func TestPausedNode(t *testing.T) {
 			fastest := time.Hour
 			for range 20 { // the first ones break connections, the others have to open new ones
 				begun := time.Now()
-				out := s.get(append(append([]store.CellKey{}, its...), others...)...)
+				out := s.get(append(append([]store.CacheKey{}, its...), others...)...)
 				fastest = min(fastest, time.Since(begun))
 				for _, cell := range out[:len(its)] {
 					require.ErrorIs(t, cell.Err, likes.ErrUnavailable)
@@ -149,11 +149,11 @@ func TestPausedNode(t *testing.T) {
 				}
 			}
 			errs := make([]error, len(its))
-			s.Mark(t.Context(), newMark(), its, errs)
+			s.TakeLeases(t.Context(), newMark(), its, errs)
 			for _, err := range errs {
 				require.Error(t, err)
 			}
-			require.Error(t, s.offer(store.MarkID{}, value(2, 2), its...))
+			require.Error(t, s.offer(store.LeaseID{}, value(2, 2), its...))
 			require.ErrorContains(t, s.Ping(t.Context()), addr)
 			require.Less(t, fastest, 2*time.Second, "every call waited for the driver's own timeout")
 			eventually(t, time.Minute, func() bool { return s.present(others) == len(others) }, "the others go on")
@@ -163,7 +163,7 @@ func TestPausedNode(t *testing.T) {
 	}
 }
 
-func (s cells) present(keys []store.CellKey) (n int) {
+func (s cells) present(keys []store.CacheKey) (n int) {
 	for _, c := range s.get(keys...) {
 		if c.Present {
 			n++
@@ -172,7 +172,7 @@ func (s cells) present(keys []store.CellKey) (n int) {
 	return n
 }
 
-func (s cells) failures(keys []store.CellKey) (n int) {
+func (s cells) failures(keys []store.CacheKey) (n int) {
 	for _, c := range s.get(keys...) {
 		if c.Err != nil {
 			n++
@@ -194,7 +194,7 @@ func TestLostWrites(t *testing.T) {
 	replicated(t, s)
 	master := c.MasterOf(t, s.Key(k))
 	c.CutPeers(t, master)
-	_ = s.offer(store.MarkID{}, value(2, 2), k) // the old master takes it
+	_ = s.offer(store.LeaseID{}, value(2, 2), k) // the old master takes it
 	eventually(t, time.Minute, func() bool { return promotedFor(t.Context(), c, master) }, "promoted")
 	eventually(t, time.Minute, func() bool {
 		cell := s.get(k)[0]
@@ -202,14 +202,14 @@ func TestLostWrites(t *testing.T) {
 	}, "the promoted replica has value 1, of the old history")
 	eventually(t, time.Minute, func() bool { // the old master may still be asked who has the slot
 		id, out := newMark(), make([]error, 1)
-		s.Mark(t.Context(), id, []store.CellKey{k}, out)
-		return out[0] == nil && s.offer(id, value(3, 3), k) == nil && s.present([]store.CellKey{k}) == 1
+		s.TakeLeases(t.Context(), id, []store.CacheKey{k}, out)
+		return out[0] == nil && s.offer(id, value(3, 3), k) == nil && s.present([]store.CacheKey{k}) == 1
 	}, "the promoted replica takes a value")
 	c.Heal(t)
 	deadline := time.Now().Add(2 * time.Second)
 	for time.Now().Before(deadline) {
 		if cell := s.get(k)[0]; cell.Present {
-			require.Equal(t, value(3, 3), cell.CellValue)
+			require.Equal(t, value(3, 3), cell.CacheValue)
 		}
 	}
 }
@@ -245,10 +245,10 @@ func TestServerIsAwayAtFirst(t *testing.T) {
 	cfg := config(proxy.Addr())
 	cfg.Timeout = 2 * time.Second
 	s := open(t, cfg)
-	used := []store.Cell{{Present: true, Marked: true}} // of an earlier call
+	used := []store.CacheEntry{{Present: true, Leased: true}} // of an earlier call
 	s.Get(t.Context(), counters(1), used)
 	require.ErrorIs(t, used[0].Err, likes.ErrUnavailable)
-	require.False(t, used[0].Present || used[0].Marked)
+	require.False(t, used[0].Present || used[0].Leased)
 	require.ErrorIs(t, s.Ping(t.Context()), likes.ErrUnavailable)
 	_, err := s.Now(t.Context())
 	require.ErrorIs(t, err, likes.ErrUnavailable)
@@ -260,7 +260,7 @@ func TestServerIsAwayAtFirst(t *testing.T) {
 
 	// The answer is lost: it may be done.
 	proxy.LoseAnswers(t)
-	require.ErrorIs(t, s.offer(store.MarkID{}, value(2, 2), counter(1)), likes.ErrUncertain)
+	require.ErrorIs(t, s.offer(store.LeaseID{}, value(2, 2), counter(1)), likes.ErrUncertain)
 	proxy.Clear(t)
 	eventually(t, time.Minute, func() bool { c := s.get(counter(1))[0]; return c.Err == nil }, "back")
 	s.holds(value(2, 2), counter(1))
@@ -296,10 +296,10 @@ func TestFullServer(t *testing.T) {
 	s.fill(value(1, 1), counter(1), edge(1, 1))
 	require.NoError(t, s.Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
 	s.holds(value(1, 1), counter(1))
-	s.put(store.MarkID{}, value(2, 2), counter(1), edge(1, 1))
+	s.put(store.LeaseID{}, value(2, 2), counter(1), edge(1, 1))
 	s.misses(counter(1), edge(1, 1))
 	out := make([]error, 1)
-	s.Mark(t.Context(), newMark(), []store.CellKey{counter(1)}, out)
+	s.TakeLeases(t.Context(), newMark(), []store.CacheKey{counter(1)}, out)
 	require.ErrorIs(t, out[0], likes.ErrUnavailable)
 	found, err := s.Inspect(t.Context())
 	require.NoError(t, err)
@@ -317,16 +317,16 @@ func TestSize(t *testing.T) {
 		require.NoError(t, err)
 		return found.Nodes[0].Memory
 	}
-	edges := make([]store.CellKey, n)
+	edges := make([]store.CacheKey, n)
 	for i := range edges {
 		edges[i] = edge(1_000_000+i, 1_000_000+i)
 	}
-	items := make([]store.CellKey, n)
+	items := make([]store.CacheKey, n)
 	for i := range items {
 		items[i] = counter(1_000_000 + i)
 	}
-	v := store.CellValue{Epoch: 1<<32 | 1, Version: 123_456, N: 123_456}
-	for name, keys := range map[string][]store.CellKey{"counters": items, "edges": edges} {
+	v := store.CacheValue{Epoch: 1<<32 | 1, Version: 123_456, N: 123_456}
+	for name, keys := range map[string][]store.CacheKey{"counters": items, "edges": edges} {
 		before := used()
 		for chunk := range slices.Chunk(keys, 500) {
 			s.fill(v, chunk...)
@@ -409,14 +409,14 @@ func TestLeastPrivileges(t *testing.T) {
 	_, err = s.Inspect(t.Context())
 	require.NoError(t, err)
 	// Those of tier 3 and of the limits send their scripts whole.
-	require.NoError(t, s.Beat(t.Context(), []store.Beat{{At: time.UnixMicro(1), Epoch: 1}}))
-	_, err = s.Beats(t.Context())
+	require.NoError(t, s.Heartbeat(t.Context(), []store.Heartbeat{{At: time.UnixMicro(1), Epoch: 1}}))
+	_, err = s.Heartbeats(t.Context())
 	require.NoError(t, err)
 	var errs [1]error
-	s.Recents().Note(t.Context(), []store.CellKey{edge(1, 1)}, []store.CellValue{{Version: 1, N: 1}}, errs[:])
+	s.Recents().Note(t.Context(), []store.CacheKey{edge(1, 1)}, []store.CacheValue{{Version: 1, N: 1}}, errs[:])
 	require.NoError(t, errs[0])
-	var recent [1]store.Cell
-	s.Recents().Get(t.Context(), []store.CellKey{edge(1, 1)}, recent[:])
+	var recent [1]store.CacheEntry
+	s.Recents().Get(t.Context(), []store.CacheKey{edge(1, 1)}, recent[:])
 	require.NoError(t, recent[0].Err)
 	cfg := limits.Default([]byte("a secret of the test"))
 	cfg.Timeout = 10 * time.Second

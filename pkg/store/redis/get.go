@@ -12,28 +12,28 @@ import (
 	"likectl/pkg/store"
 )
 
-// getCell holds the commands that can read one cache entry. Its cmd method picks one of the three.
-type getCell struct {
+// getEntry holds the commands that can read one cache entry. Its cmd method picks one of the three.
+type getEntry struct {
 	key  string
 	edge bool
 	// shared is the counter to read if all counts of the item share one hash, and 0 otherwise. A call
-	// reads each such hash only once. The field named first points to the getCell whose command reads it.
+	// reads each such hash only once. The field named first points to the getEntry whose command reads it.
 	shared  likes.Counter
-	first   *getCell
+	first   *getEntry
 	counter *driver.StringCmd
 	fields  *driver.StringSliceCmd
 	item    *driver.MapStringStringCmd
 }
 
-func (s *Store) newGet() *getCell {
-	c := new(getCell)
+func (s *Store) newGet() *getEntry {
+	c := new(getEntry)
 	c.counter = driver.NewStringCmd(s.base, "hget", &c.key, valueField)
 	c.fields = driver.NewStringSliceCmd(s.base, "hgetall", &c.key)
 	c.item = driver.NewMapStringStringCmd(s.base, "hgetall", &c.key)
 	return c
 }
 
-func (c *getCell) cmd() driver.Cmder {
+func (c *getEntry) cmd() driver.Cmder {
 	if c.shared != 0 {
 		return c.item
 	}
@@ -43,25 +43,25 @@ func (c *getCell) cmd() driver.Cmder {
 	return c.counter
 }
 
-// Get implements [store.Cells].
-func (s *Store) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
-	s.getCells(ctx, s.cfg.Prefix, keys, out)
+// Get implements [store.SharedCache].
+func (s *Store) Get(ctx context.Context, keys []store.CacheKey, out []store.CacheEntry) {
+	s.getEntries(ctx, s.cfg.Prefix, keys, out)
 }
 
-func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKey, out []store.Cell) {
+func (s *Store) getEntries(ctx context.Context, prefix string, keys []store.CacheKey, out []store.CacheEntry) {
 	limited, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	clear(out)
-	b := s.gets.Get().(*batch[getCell]) //nolint:forcetypeassert // the pool holds only this type
+	b := s.gets.Get().(*batch[getEntry]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.gets.Put(b)
-	b.splitNamed(limited, s, len(keys), cellNames(prefix, keys),
-		func(c *getCell, i int, key string) {
+	b.splitNamed(limited, s, len(keys), entryNames(prefix, keys),
+		func(c *getEntry, i int, key string) {
 			c.key = key
 			c.edge = keys[i].User != 0
 			c.shared = sharedCounter(keys[i])
 		},
 		func(i int, err error) { out[i].Err = readErr("cluster", err) })
-	b.run(func(g *group[getCell]) { s.get(limited, g, out) })
+	b.run(func(g *group[getEntry]) { s.get(limited, g, out) })
 }
 
 // readInHistory sends INFO replication and the group's read commands in one pipeline. It returns the node's replication
@@ -90,8 +90,8 @@ func (s *Store) readFailed(ctx context.Context, n *node, err error, errs *errorC
 }
 
 // get reads the cache entries that are on one node.
-func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
-	items := map[string]*getCell{}
+func (s *Store) get(ctx context.Context, g *group[getEntry], out []store.CacheEntry) {
+	items := map[string]*getEntry{}
 	h, infoErr := readInHistory(ctx, s, g, func(n int) driver.Cmder {
 		c := g.cells[n]
 		if c.shared != 0 {
@@ -122,7 +122,7 @@ func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
 
 // read parses the reply for one cache entry. The entry is a miss if h is nil, or if the value was written under a
 // different replication id than h. ok is false if the key is malformed and must be deleted.
-func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
+func (c *getEntry) read(h *history) (cell store.CacheEntry, ok bool, err error) {
 	if c.shared != 0 {
 		fields, err := c.first.item.Result()
 		if err != nil {
@@ -142,8 +142,8 @@ func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
 			switch field := fields[i]; {
 			case field == valueField:
 				text, found = fields[i+1], true
-			case field != "" && field[0] == markPrefix && h != nil && fields[i+1] == h.label:
-				cell.Marked = true
+			case field != "" && field[0] == leasePrefix && h != nil && fields[i+1] == h.label:
+				cell.Leased = true
 			}
 		}
 	} else {
@@ -158,7 +158,7 @@ func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
 
 	label, value, ok := parseValue(text)
 	if ok && h != nil && label == h.label {
-		cell.CellValue, cell.Present = value, true
+		cell.CacheValue, cell.Present = value, true
 	}
 	return cell, ok, nil
 }

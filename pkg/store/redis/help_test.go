@@ -14,7 +14,7 @@ import (
 )
 
 // masterOf returns the address of the cell's master, as the store sees it.
-func (s cells) masterOf(k store.CellKey) string {
+func (s cells) masterOf(k store.CacheKey) string {
 	s.Helper()
 	c, ok := s.Client().(*driver.ClusterClient)
 	require.True(s, ok)

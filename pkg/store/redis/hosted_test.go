@@ -37,11 +37,11 @@ func patient(addrs ...string) redis.Config {
 // requireCaches waits until a count that is filled in can be read back.
 func requireCaches(t *testing.T, s *redis.Store, id int) {
 	t.Helper()
-	keys, errs, got := []store.CellKey{counter(id)}, make([]error, 1), make([]store.Cell, 1)
+	keys, errs, got := []store.CacheKey{counter(id)}, make([]error, 1), make([]store.CacheEntry, 1)
 	require.Eventually(t, func() bool {
 		mark := newMark()
-		s.Mark(t.Context(), mark, keys, errs)
-		s.Put(t.Context(), mark, keys, []store.CellValue{value(1, 7)}, errs)
+		s.TakeLeases(t.Context(), mark, keys, errs)
+		s.Put(t.Context(), mark, keys, []store.CacheValue{value(1, 7)}, errs)
 		s.Get(t.Context(), keys, got)
 		return got[0].Present && got[0].N == 7
 	}, time.Minute, 20*time.Millisecond)

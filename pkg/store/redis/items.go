@@ -20,8 +20,8 @@ import (
 
 const headerField = "h"
 
-// cellNames names the Redis key of each entry.
-func cellNames(prefix string, keys []store.CellKey) namer {
+// entryNames names the Redis key of each entry.
+func entryNames(prefix string, keys []store.CacheKey) namer {
 	return func(b []byte, i int) []byte {
 		if sharedCounter(keys[i]) != 0 {
 			return appendItemKey(b, prefix, keys[i].Item)
@@ -32,7 +32,7 @@ func cellNames(prefix string, keys []store.CellKey) namer {
 
 // sharedCounter returns k.Counter if the entry is stored in the hash that all counts of its item share. It returns 0 if
 // the entry has its own key.
-func sharedCounter(k store.CellKey) likes.Counter {
+func sharedCounter(k store.CacheKey) likes.Counter {
 	if _, stripe := store.KeyOf(k).Whole(); k.User != 0 || stripe >= 0 {
 		return 0
 	}
@@ -53,7 +53,7 @@ func appendItemKey(b []byte, prefix string, item likes.Item) []byte {
 }
 
 // parseItem returns one count from an item's hash. ok is false if the key is malformed and must be deleted.
-func parseItem(fields map[string]string, c likes.Counter, h *history) (cell store.Cell, ok bool) {
+func parseItem(fields map[string]string, c likes.Counter, h *history) (cell store.CacheEntry, ok bool) {
 	header, text := fields[headerField], fields[counterField(c)]
 	if text == "" || h == nil || !strings.HasPrefix(header, h.label) {
 		return cell, true
@@ -65,5 +65,5 @@ func parseItem(fields map[string]string, c likes.Counter, h *history) (cell stor
 	if err1 != nil || err2 != nil || err3 != nil {
 		return cell, false
 	}
-	return store.Cell{CellValue: store.CellValue{Epoch: likes.Epoch(epoch), Version: int64(version), N: int64(n)}, Present: true}, true //nolint:gosec // N is stored in two's complement
+	return store.CacheEntry{CacheValue: store.CacheValue{Epoch: likes.Epoch(epoch), Version: int64(version), N: int64(n)}, Present: true}, true //nolint:gosec // N is stored in two's complement
 }

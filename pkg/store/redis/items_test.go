@@ -14,17 +14,17 @@ import (
 	"likectl/testcontainers/support/longtest"
 )
 
-func fourCounters(id int) (keys []store.CellKey) {
+func fourCounters(id int) (keys []store.CacheKey) {
 	for _, c := range []likes.Counter{likes.Likes, likes.Saves, 138, 139} {
-		keys = append(keys, store.CellKey{Counter: c, Item: counter(id).Item})
+		keys = append(keys, store.CacheKey{Counter: c, Item: counter(id).Item})
 	}
 	return keys
 }
 
 func TestItemHash_CountersAreIndependentCells(t *testing.T) {
 	run := func(t *testing.T, addrs []string) {
-		s, ids := settled(t, config(addrs...)), []store.MarkID{newMark(), newMark()}
-		keys := append(fourCounters(1), counter(2), store.CellOf(store.KeyOf(counter(1)).Shard(1)))
+		s, ids := settled(t, config(addrs...)), []store.LeaseID{newMark(), newMark()}
+		keys := append(fourCounters(1), counter(2), store.CacheKeyOf(store.KeyOf(counter(1)).Shard(1)))
 		some := rapid.SliceOfNDistinct(rapid.SampledFrom(keys), 1, 3, rapid.ID)
 		rapid.Check(t, func(t *rapid.T) {
 			s.Drop(t.Context(), keys, make([]error, len(keys)))
@@ -38,7 +38,7 @@ func TestItemHash_CountersAreIndependentCells(t *testing.T) {
 					}
 				},
 				"put": func(t *rapid.T) {
-					id, keys := rapid.SampledFrom(append(ids, store.MarkID{})).Draw(t, "id"), some.Draw(t, "keys")
+					id, keys := rapid.SampledFrom(append(ids, store.LeaseID{})).Draw(t, "id"), some.Draw(t, "keys")
 					v := value(rapid.SampledFrom([]int64{0, 9, 15, 16, 1 << 53, 1<<53 + 1}).Draw(t, "version"), rapid.Int64Range(-1, 20).Draw(t, "n"))
 					s.put(id, v, keys...)
 					for _, k := range keys {
@@ -67,17 +67,17 @@ func TestItemHash_AnotherEpochOrHistoryEmptiesTheItem(t *testing.T) {
 	t.Cleanup(embedded.Close)
 	for _, addr := range []string{containers.SharedRedis(t).Addr(), embedded.Addr()} {
 		s, keys := settled(t, config(addr)), fourCounters(1)
-		old, next := store.CellValue{Epoch: 15, Version: 9, N: 9}, store.CellValue{Epoch: 16, Version: 1, N: 1}
+		old, next := store.CacheValue{Epoch: 15, Version: 9, N: 9}, store.CacheValue{Epoch: 16, Version: 1, N: 1}
 		s.fill(old, keys...)
 		require.Greater(t, s.Client().PTTL(t.Context(), s.Key(keys[0])).Val(), redis.MarkTTL)
 		s.fill(next, keys[0])
 		s.fill(old, keys...)
-		require.Equal(t, []store.Cell{{CellValue: next, Present: true}, {}, {}, {}}, s.get(keys...))
+		require.Equal(t, []store.CacheEntry{{CacheValue: next, Present: true}, {}, {}, {}}, s.get(keys...))
 
 		s.Mislabel("0123456789ab")
 		s.fill(next, keys[1])
-		require.Equal(t, make([]store.Cell, 4), s.get(keys...))
+		require.Equal(t, make([]store.CacheEntry, 4), s.get(keys...))
 		s.fill(next, keys[2])
-		require.Equal(t, []store.Cell{{}, {}, {CellValue: next, Present: true}, {}}, s.get(keys...))
+		require.Equal(t, []store.CacheEntry{{}, {}, {CacheValue: next, Present: true}, {}}, s.get(keys...))
 	}
 }

@@ -21,11 +21,11 @@ func TestARefusedLoginFailsEveryCall(t *testing.T) {
 	require.NoError(t, admin.ACLSetUser(ctx, c.Username, "resetpass", ">new").Err())
 	require.NoError(t, admin.ClientKillByFilter(ctx, "USER", c.Username).Err())
 
-	keys, out := []store.CellKey{edge(1, 7)}, make([]error, 1)
+	keys, out := []store.CacheKey{edge(1, 7)}, make([]error, 1)
 	for range 3 { // the first call may find a closed connection
 		require.Error(t, s.Evict(ctx, []string{c.Prefix}, keys))
 	}
-	s.Mark(ctx, newMark(), keys, out)
+	s.TakeLeases(ctx, newMark(), keys, out)
 	require.ErrorIs(t, out[0], likes.ErrUnavailable)
 	require.ErrorContains(t, s.get(keys...)[0].Err, "WRONGPASS")
 	_, _, _, err := s.Changes(ctx, "")

@@ -16,32 +16,32 @@ import (
 // modelCell models a cache entry as the interface specifies it.
 type modelCell struct {
 	present bool
-	value   store.CellValue
-	marks   map[store.MarkID]bool
+	value   store.CacheValue
+	marks   map[store.LeaseID]bool
 	// spoilt means that the entry is malformed. A read deletes it.
 	spoilt bool
 }
 
-type model map[store.CellKey]*modelCell
+type model map[store.CacheKey]*modelCell
 
-func (m model) at(k store.CellKey) *modelCell {
+func (m model) at(k store.CacheKey) *modelCell {
 	if m[k] == nil {
-		m[k] = &modelCell{marks: map[store.MarkID]bool{}}
+		m[k] = &modelCell{marks: map[store.LeaseID]bool{}}
 	}
 	return m[k]
 }
 
-func (m model) get(k store.CellKey) store.Cell {
+func (m model) get(k store.CacheKey) store.CacheEntry {
 	c := m.at(k)
 	if c.spoilt {
 		marked := len(c.marks) > 0 && k.User != 0
 		delete(m, k)
-		return store.Cell{Marked: marked}
+		return store.CacheEntry{Leased: marked}
 	}
-	return store.Cell{CellValue: c.value, Present: c.present, Marked: len(c.marks) > 0 && k.User != 0}
+	return store.CacheEntry{CacheValue: c.value, Present: c.present, Leased: len(c.marks) > 0 && k.User != 0}
 }
 
-func (m model) put(id store.MarkID, k store.CellKey, v store.CellValue) {
+func (m model) put(id store.LeaseID, k store.CacheKey, v store.CacheValue) {
 	c := m.at(k)
 	mine := c.marks[id]
 	delete(c.marks, id)
@@ -62,18 +62,18 @@ func TestModel(t *testing.T) {
 	cfg := config(server.Addr())
 	instances := []cells{settled(t, cfg), settled(t, cfg)}
 	raw := instances[0].Client()
-	keys := []store.CellKey{shardOf(1), shardOf(2), edge(1, 1), edge(1, 2)}
-	ids := []store.MarkID{newMark(), newMark(), newMark()}
+	keys := []store.CacheKey{shardOf(1), shardOf(2), edge(1, 1), edge(1, 2)}
+	ids := []store.LeaseID{newMark(), newMark(), newMark()}
 	fired := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		require.NoError(t, raw.FlushAll(t.Context()).Err())
 		m := model{}
 		s := func() cells { return rapid.SampledFrom(instances).Draw(t, "instance") }
-		some := func() []store.CellKey {
+		some := func() []store.CacheKey {
 			return rapid.SliceOfNDistinct(rapid.SampledFrom(keys), 1, len(keys), rapid.ID).Draw(t, "keys")
 		}
 		check := func() {
-			out := make([]store.Cell, len(keys))
+			out := make([]store.CacheEntry, len(keys))
 			for _, i := range instances {
 				i.Get(t.Context(), keys, out)
 				for n, k := range keys {
@@ -86,17 +86,17 @@ func TestModel(t *testing.T) {
 			"mark": func(t *rapid.T) {
 				id, keys := rapid.SampledFrom(ids).Draw(t, "id"), some()
 				out := make([]error, len(keys))
-				s().Mark(t.Context(), id, keys, out)
+				s().TakeLeases(t.Context(), id, keys, out)
 				for n, k := range keys {
 					require.NoError(t, out[n])
 					m.at(k).marks[id] = true
 				}
 			},
 			"put": func(t *rapid.T) {
-				id, keys := rapid.SampledFrom(append(ids, store.MarkID{})).Draw(t, "id"), some()
-				values, out := make([]store.CellValue, len(keys)), make([]error, len(keys))
+				id, keys := rapid.SampledFrom(append(ids, store.LeaseID{})).Draw(t, "id"), some()
+				values, out := make([]store.CacheValue, len(keys)), make([]error, len(keys))
 				for n := range values {
-					values[n] = store.CellValue{
+					values[n] = store.CacheValue{
 						Epoch: likes.Epoch(rapid.IntRange(0, 1).Draw(t, "epoch")), Version: int64(rapid.IntRange(14, 17).Draw(t, "version")),
 						N: int64(rapid.IntRange(-1, 1000).Draw(t, "n")),
 					}
@@ -116,7 +116,7 @@ func TestModel(t *testing.T) {
 				k := rapid.SampledFrom(keys).Draw(t, "key")
 				require.NoError(t, raw.HSet(t.Context(), instances[0].Key(k), "v", "7").Err())
 				c := m.at(k)
-				c.present, c.value, c.spoilt = false, store.CellValue{}, true
+				c.present, c.value, c.spoilt = false, store.CacheValue{}, true
 			},
 			"history": func(t *rapid.T) {
 				require.NoError(t, raw.Do(t.Context(), "debug", "change-repl-id").Err())

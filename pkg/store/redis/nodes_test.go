@@ -114,25 +114,25 @@ func TestAMasterThatDropsPacketsFailsOnlyItsOwnProbe(t *testing.T) {
 func TestBeats_PartialOnesAndCheckpoints(t *testing.T) {
 	everywhere(t, func(t *testing.T, addrs []string) {
 		s := settled(t, config(addrs...))
-		after := func(b store.Beat) []store.Beat {
+		after := func(b store.Heartbeat) []store.Heartbeat {
 			t.Helper()
-			require.NoError(t, s.Beat(t.Context(), []store.Beat{b}))
-			all, err := s.Beats(t.Context())
+			require.NoError(t, s.Heartbeat(t.Context(), []store.Heartbeat{b}))
+			all, err := s.Heartbeats(t.Context())
 			require.NoError(t, err)
 			return all
 		}
 		now := time.Now().UTC().Truncate(time.Microsecond)
 		checkpoint := store.Checkpoint{At: now, Epoch: 4, SetRun: 7, Next: 99}
-		whole := store.Beat{Cluster: 1, Partition: 5, At: now, Epoch: 4, Applied: now, SetRun: 7, Checkpoint: checkpoint}
-		require.Equal(t, []store.Beat{whole}, after(whole))
+		whole := store.Heartbeat{Database: 1, Partition: 5, At: now, Epoch: 4, Applied: now, SetRun: 7, Checkpoint: checkpoint}
+		require.Equal(t, []store.Heartbeat{whole}, after(whole))
 
-		partial := store.Beat{Cluster: 1, Partition: 5, At: now.Add(time.Second), Epoch: 4, Applied: now, SetRun: 7, Partial: true}
+		partial := store.Heartbeat{Database: 1, Partition: 5, At: now.Add(time.Second), Epoch: 4, Applied: now, SetRun: 7, Partial: true}
 		partial.PendingSets.Add(200)
-		require.ElementsMatch(t, []store.Beat{whole, partial}, after(partial))
+		require.ElementsMatch(t, []store.Heartbeat{whole, partial}, after(partial))
 
-		withoutRun := store.Beat{Cluster: 1, Partition: 5, At: now.Add(time.Minute), Epoch: 4}
+		withoutRun := store.Heartbeat{Database: 1, Partition: 5, At: now.Add(time.Minute), Epoch: 4}
 		got := after(withoutRun)
 		withoutRun.Checkpoint = checkpoint
-		require.Equal(t, []store.Beat{withoutRun}, got)
+		require.Equal(t, []store.Heartbeat{withoutRun}, got)
 	})
 }

@@ -32,14 +32,14 @@ func TestTheCacheHasOneOwner(t *testing.T) {
 		require.ErrorIs(t, late.Ping(ctx), redis.ErrOtherStore)
 
 		second, checkSecond := start(redis.Tenant{Store: "second", Secret: "one", Claims: true})
-		_, beatsErr := second.Beats(ctx)
+		_, heartbeatsErr := second.Heartbeats(ctx)
 		_, _, _, changesErr := second.Changes(ctx, "")
-		for _, err := range []error{second.Ping(ctx), second.get(key)[0].Err, beatsErr, changesErr, second.Announce(ctx, []store.Key{{Counter: likes.Likes}})} {
+		for _, err := range []error{second.Ping(ctx), second.get(key)[0].Err, heartbeatsErr, changesErr, second.Announce(ctx, []store.Key{{Counter: likes.Likes}})} {
 			require.ErrorIs(t, err, redis.ErrOtherStore)
 		}
 		estimates := sketches.New(second.Client(), []string{"west"}).In(second)
 		require.ErrorIs(t, estimates.Add(ctx, store.Key{}, 0, []likes.UserID{7}), redis.ErrOtherStore)
-		require.NoError(t, second.Evict(ctx, []string{c.Prefix}, []store.CellKey{edge(1, 7)}), "an erasure deletes its keys of earlier times")
+		require.NoError(t, second.Evict(ctx, []string{c.Prefix}, []store.CacheKey{edge(1, 7)}), "an erasure deletes its keys of earlier times")
 
 		evictMarker()
 		checkSecond()

@@ -43,7 +43,7 @@ func TestConcurrentCallsShareAPipeline(t *testing.T) {
 	var all sync.WaitGroup
 	all.Go(func() { s.get(counter(1)) })
 	<-g.sent // the others neither join this one nor wait for it
-	got, refused := make([]store.Cell, callers), make([]driver.Cmder, callers)
+	got, refused := make([]store.CacheEntry, callers), make([]driver.Cmder, callers)
 	for i := range callers {
 		refused[i] = driver.NewCmd(t.Context(), "hget", spoilt, "v")
 		all.Go(func() { s.Send(t.Context(), []string{spoilt}, refused[i:i+1]) })
@@ -63,7 +63,7 @@ func TestConcurrentCallsShareAPipeline(t *testing.T) {
 	all.Wait()
 	require.Less(t, pipelines, callers)
 	for i := range callers {
-		require.Equal(t, store.Cell{CellValue: value(1, 7), Present: true}, got[i], "another call's error is not this one's")
+		require.Equal(t, store.CacheEntry{CacheValue: value(1, 7), Present: true}, got[i], "another call's error is not this one's")
 		require.ErrorContains(t, refused[i].Err(), "WRONGTYPE", "call %d", i)
 	}
 }

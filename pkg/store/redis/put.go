@@ -17,8 +17,8 @@ import (
 // a script costs Redis nearly as much as writing an entry.
 const keysPerScript = 64
 
-// putCell holds the arguments of put.lua for one cache entry, and the resulting error.
-type putCell struct {
+// putEntry holds the arguments of put.lua for one cache entry, and the resulting error.
+type putEntry struct {
 	key, text string
 	ttl       int64  // milliseconds
 	kind      string // "u" for an unlike, the field name for a count in an item's hash, or else empty
@@ -34,7 +34,7 @@ type putMode struct{ field, label string }
 const minProbed = 8
 
 // checkOrder fails all entries if a value cannot be encoded, and reports whether all can.
-func (s *Store) checkOrder(values []store.CellValue, out []error) bool {
+func (s *Store) checkOrder(values []store.CacheValue, out []error) bool {
 	clear(out)
 	for _, v := range values {
 		if v.Epoch < 0 || v.Version < 0 {
@@ -45,23 +45,23 @@ func (s *Store) checkOrder(values []store.CellValue, out []error) bool {
 	return true
 }
 
-// Put implements [store.Cells].
-func (s *Store) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, values []store.CellValue, out []error) {
+// Put implements [store.SharedCache].
+func (s *Store) Put(ctx context.Context, id store.LeaseID, keys []store.CacheKey, values []store.CacheValue, out []error) {
 	if !s.checkOrder(values, out) {
 		return
 	}
 	field := ""
-	if id != (store.MarkID{}) {
-		field = markField(id)
+	if id != (store.LeaseID{}) {
+		field = leaseField(id)
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	b := s.puts.Get().(*batch[putCell]) //nolint:forcetypeassert // the pool holds only this type
+	b := s.puts.Get().(*batch[putEntry]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.puts.Put(b)
 
-	b.splitNamed(ctx, s, len(keys), cellNames(s.cfg.Prefix, keys),
-		func(c *putCell, i int, key string) {
+	b.splitNamed(ctx, s, len(keys), entryNames(s.cfg.Prefix, keys),
+		func(c *putEntry, i int, key string) {
 			c.key = key
 			c.baseTTL = s.cfg.RecentTTL
 			c.kind = counterField(sharedCounter(keys[i]))
@@ -73,7 +73,7 @@ func (s *Store) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, 
 			}
 		},
 		func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
-	b.run(func(g *group[putCell]) {
+	b.run(func(g *group[putEntry]) {
 		if field == "" && len(keys) >= minProbed {
 			s.skipMissing(ctx, g, out)
 		}
@@ -85,7 +85,7 @@ func (s *Store) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, 
 
 // skipMissing leaves in the group only the entries that exist. A missing entry has no lease to
 // revoke, and whoever takes one later reads the database after the caller's commit.
-func (s *Store) skipMissing(ctx context.Context, g *group[putCell], out []error) {
+func (s *Store) skipMissing(ctx context.Context, g *group[putEntry], out []error) {
 	for _, c := range g.cells[:len(g.at)] {
 		g.cmds = append(g.cmds, driver.NewStringSliceCmd(ctx, "hgetall", &c.key))
 	}
@@ -111,7 +111,7 @@ func (s *Store) skipMissing(ctx context.Context, g *group[putCell], out []error)
 }
 
 // put writes the cache entries that are on one node.
-func (s *Store) put(ctx context.Context, g *group[putCell], field string, values []store.CellValue, out []error) {
+func (s *Store) put(ctx context.Context, g *group[putEntry], field string, values []store.CacheValue, out []error) {
 	h, err := s.history(ctx, g.client, g.node)
 	if err != nil {
 		s.failAll(ctx, "put", g.node, g.at, out, err)
@@ -152,7 +152,7 @@ func (s *Store) inBatches(n *node, entries int, run func(keys int) (anyRefused b
 
 // runScripts runs put.lua with the given number of keys per call, and stores any error in the affected entries. It
 // reports whether the node rejected any call.
-func (s *Store) runScripts(ctx context.Context, g *group[putCell], mode *putMode, keys int) (anyRefused bool) {
+func (s *Store) runScripts(ctx context.Context, g *group[putEntry], mode *putMode, keys int) (anyRefused bool) {
 	cells := g.cells[:len(g.at)]
 	g.cmds = g.cmds[:0]
 	for some := range slices.Chunk(cells, keys) {
@@ -170,7 +170,7 @@ func (s *Store) runScripts(ctx context.Context, g *group[putCell], mode *putMode
 
 // putCommand builds one call of put.lua. It passes the arguments as pointers, because converting a pointer to an
 // interface does not allocate.
-func (s *Store) putCommand(ctx context.Context, mode *putMode, cells []*putCell) driver.Cmder {
+func (s *Store) putCommand(ctx context.Context, mode *putMode, cells []*putEntry) driver.Cmder {
 	args := append(make([]any, 0, 5+4*len(cells)), "evalsha", putScript.Hash(), len(cells))
 	for _, c := range cells {
 		args = append(args, &c.key)

@@ -18,13 +18,13 @@ func TestOneScriptWritesManyEntries(t *testing.T) {
 	s, server, keys := settled(t, config(addr)), direct(t, addr), counters(100)
 	s.fill(value(1, 7), keys[1:]...)
 	require.NoError(t, server.ScriptFlush(t.Context()).Err())
-	s.put(store.MarkID{}, value(500, 9), keys[50:52]...) // a lost script is no reason to send keys one by one
+	s.put(store.LeaseID{}, value(500, 9), keys[50:52]...) // a lost script is no reason to send keys one by one
 
-	values, errs := make([]store.CellValue, len(keys)), make([]error, len(keys))
+	values, errs := make([]store.CacheValue, len(keys)), make([]error, len(keys))
 	for i := range values {
 		values[i] = value(int64(2+i), int64(i))
 	}
-	require.Equal(t, 2, runs(t, server, "evalsha", func() { s.Put(t.Context(), store.MarkID{}, keys, values, errs) }))
+	require.Equal(t, 2, runs(t, server, "evalsha", func() { s.Put(t.Context(), store.LeaseID{}, keys, values, errs) }))
 	require.Equal(t, make([]error, len(keys)), errs)
 	s.misses(keys[0])
 	values[50], values[51] = value(500, 9), value(500, 9)
@@ -61,7 +61,7 @@ func TestAnOfferRunsNoScriptForEntriesThatAreMissing(t *testing.T) {
 	s.mark(reader, keys[1])
 	require.NoError(t, server.Set(t.Context(), s.Key(keys[2]), "no hash", 0).Err())
 
-	require.Equal(t, len(keys)+3, runs(t, server, "hgetall", func() { s.put(store.MarkID{}, value(2, 8), keys...) }), "the script sees three entries")
+	require.Equal(t, len(keys)+3, runs(t, server, "hgetall", func() { s.put(store.LeaseID{}, value(2, 8), keys...) }), "the script sees three entries")
 	s.holds(value(2, 8), keys[0])
 	s.put(reader, value(1, 7), keys[1])
 	s.misses(keys[1:]...)
@@ -75,7 +75,7 @@ func TestScriptsAreSentOnce(t *testing.T) {
 		for range 3 {
 			s.NoteInSets(t.Context(), []likes.UserID{1}, []string{"note"}, errs)
 			require.NoError(t, errs[0])
-			s.Recents().Note(t.Context(), []store.CellKey{edge(1, 1)}, []store.CellValue{value(1, 1)}, errs)
+			s.Recents().Note(t.Context(), []store.CacheKey{edge(1, 1)}, []store.CacheValue{value(1, 1)}, errs)
 			require.NoError(t, errs[0])
 		}
 	}))

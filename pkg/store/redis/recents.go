@@ -25,22 +25,22 @@ var _ store.Recents = recents{}
 // Recents returns the cache of recently written edges.
 func (s *Store) Recents() store.Recents { return recents{s, s.cfg.Prefix + recentPrefix} }
 
-func (r recents) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
-	r.getCells(ctx, r.prefix, keys, out)
+func (r recents) Get(ctx context.Context, keys []store.CacheKey, out []store.CacheEntry) {
+	r.getEntries(ctx, r.prefix, keys, out)
 }
 
-func (r recents) Note(ctx context.Context, keys []store.CellKey, values []store.CellValue, out []error) {
+func (r recents) Note(ctx context.Context, keys []store.CacheKey, values []store.CacheValue, out []error) {
 	if !r.checkOrder(values, out) {
 		return
 	}
-	r.writeNamed(ctx, len(keys), cellNames(r.prefix, keys), out, func(ctx context.Context, g *group[string], h *history) {
+	r.writeNamed(ctx, len(keys), entryNames(r.prefix, keys), out, func(ctx context.Context, g *group[string], h *history) {
 		text := func(i int) string { return string(appendValue(make([]byte, 0, maxTextLen), h.label, values[i])) }
 		r.runOnEach(ctx, g, out, recentScript, text, ttl(r.cfg.RecentTTL, h.young(time.Now())).Milliseconds())
 	})
 }
 
-func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
-	r.unlink(ctx, len(keys), cellNames(r.prefix, keys), out)
+func (r recents) Drop(ctx context.Context, keys []store.CacheKey, out []error) {
+	r.unlink(ctx, len(keys), entryNames(r.prefix, keys), out)
 }
 
 // shortenScript lowers the TTL of each entry that is not newer than its argument, a stored clock. The last argument is the TTL.

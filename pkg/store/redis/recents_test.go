@@ -31,27 +31,27 @@ func TestTheNewestRecentWins(t *testing.T) {
 		note := func(clock, liked int64) {
 			t.Helper()
 			var errs [1]error
-			r.Note(t.Context(), []store.CellKey{k}, []store.CellValue{{Version: clock, N: liked}}, errs[:])
+			r.Note(t.Context(), []store.CacheKey{k}, []store.CacheValue{{Version: clock, N: liked}}, errs[:])
 			require.NoError(t, errs[0])
 		}
-		get := func() store.Cell {
+		get := func() store.CacheEntry {
 			t.Helper()
-			var out [1]store.Cell
-			r.Get(t.Context(), []store.CellKey{k}, out[:])
+			var out [1]store.CacheEntry
+			r.Get(t.Context(), []store.CacheKey{k}, out[:])
 			require.NoError(t, out[0].Err)
 			return out[0]
 		}
 		require.False(t, get().Present)
 		note(1<<53+1, 1) // into an empty cell
-		require.Equal(t, store.CellValue{Version: 1<<53 + 1, N: 1}, get().CellValue)
+		require.Equal(t, store.CacheValue{Version: 1<<53 + 1, N: 1}, get().CacheValue)
 		note(1<<53, 0) // older, though not as a double
-		require.Equal(t, store.CellValue{Version: 1<<53 + 1, N: 1}, get().CellValue)
+		require.Equal(t, store.CacheValue{Version: 1<<53 + 1, N: 1}, get().CacheValue)
 		note(1<<53+2, 0)
-		require.Equal(t, store.CellValue{Version: 1<<53 + 2}, get().CellValue)
+		require.Equal(t, store.CacheValue{Version: 1<<53 + 2}, get().CacheValue)
 		require.False(t, s.get(k)[0].Present, "the cell of the edge is another one")
 
 		var errs [1]error
-		r.Drop(t.Context(), []store.CellKey{k}, errs[:])
+		r.Drop(t.Context(), []store.CacheKey{k}, errs[:])
 		require.NoError(t, errs[0])
 		require.False(t, get().Present)
 	})
@@ -62,8 +62,8 @@ func TestTheNewestRecentWins(t *testing.T) {
 func TestARecentOfAnotherHistoryIsNone(t *testing.T) {
 	server := containers.StartRedis(t)
 	s := settled(t, config(server.Addr()))
-	r, keys, errs, out := s.Recents(), []store.CellKey{edge(1, 2)}, make([]error, 1), make([]store.Cell, 1)
-	r.Note(t.Context(), keys, []store.CellValue{{Version: 5, N: 1}}, errs)
+	r, keys, errs, out := s.Recents(), []store.CacheKey{edge(1, 2)}, make([]error, 1), make([]store.CacheEntry, 1)
+	r.Note(t.Context(), keys, []store.CacheValue{{Version: 5, N: 1}}, errs)
 	require.NoError(t, errs[0])
 	c := direct(t, server.Addr())
 	require.NoError(t, c.Save(t.Context()).Err())
@@ -74,10 +74,10 @@ func TestARecentOfAnotherHistoryIsNone(t *testing.T) {
 		return out[0].Err == nil
 	}, time.Minute, 10*time.Millisecond)
 	require.False(t, out[0].Present)
-	r.Note(t.Context(), keys, []store.CellValue{{Version: 4}}, errs)
+	r.Note(t.Context(), keys, []store.CacheValue{{Version: 4}}, errs)
 	require.NoError(t, errs[0])
 	r.Get(t.Context(), keys, out)
-	require.Equal(t, store.CellValue{Version: 4}, out[0].CellValue, "what is of another history does not compare")
+	require.Equal(t, store.CacheValue{Version: 4}, out[0].CacheValue, "what is of another history does not compare")
 }
 
 // TestAnOfferOfTheSameVersionDoesNotWin: it may have been read before a repair.
@@ -85,18 +85,18 @@ func TestAnOfferOfTheSameVersionDoesNotWin(t *testing.T) {
 	everywhere(t, func(t *testing.T, addrs []string) {
 		s := settled(t, config(addrs...))
 		k := counter(1)
-		id := store.MarkID{1}
+		id := store.LeaseID{1}
 		s.mark(id, k)
-		put := func(id store.MarkID, v store.CellValue) {
+		put := func(id store.LeaseID, v store.CacheValue) {
 			t.Helper()
 			var errs [1]error
-			s.Put(t.Context(), id, []store.CellKey{k}, []store.CellValue{v}, errs[:])
+			s.Put(t.Context(), id, []store.CacheKey{k}, []store.CacheValue{v}, errs[:])
 			require.NoError(t, errs[0])
 		}
-		put(id, store.CellValue{Epoch: 1, Version: 7, N: 70})
-		put(store.MarkID{}, store.CellValue{Epoch: 1, Version: 7, N: 69})
+		put(id, store.CacheValue{Epoch: 1, Version: 7, N: 70})
+		put(store.LeaseID{}, store.CacheValue{Epoch: 1, Version: 7, N: 69})
 		require.Equal(t, int64(70), s.get(k)[0].N)
-		put(store.MarkID{}, store.CellValue{Epoch: 1, Version: 8, N: 80})
+		put(store.LeaseID{}, store.CacheValue{Epoch: 1, Version: 8, N: 80})
 		require.Equal(t, int64(80), s.get(k)[0].N)
 	})
 }
@@ -105,28 +105,28 @@ func TestBeats(t *testing.T) {
 	everywhere(t, func(t *testing.T, addrs []string) {
 		s := settled(t, config(addrs...))
 		now := time.Now().UTC().Truncate(time.Microsecond)
-		got, err := s.Beats(t.Context())
+		got, err := s.Heartbeats(t.Context())
 		require.NoError(t, err)
 		require.Empty(t, got)
-		beat := func(b ...store.Beat) { t.Helper(); require.NoError(t, s.Beat(t.Context(), b)) }
-		first := store.Beat{Cluster: 0, Partition: 64, At: now, Epoch: 3 << 32}
-		second := store.Beat{Cluster: 1, Partition: 5, At: now.Add(time.Second), Epoch: 4, Applied: now.Add(-time.Minute)}
-		beat(first, second)
-		beat(store.Beat{Cluster: 1, Partition: 5, At: now, Epoch: 9}) // from a delayed writer
-		got, err = s.Beats(t.Context())
+		heartbeat := func(b ...store.Heartbeat) { t.Helper(); require.NoError(t, s.Heartbeat(t.Context(), b)) }
+		first := store.Heartbeat{Database: 0, Partition: 64, At: now, Epoch: 3 << 32}
+		second := store.Heartbeat{Database: 1, Partition: 5, At: now.Add(time.Second), Epoch: 4, Applied: now.Add(-time.Minute)}
+		heartbeat(first, second)
+		heartbeat(store.Heartbeat{Database: 1, Partition: 5, At: now, Epoch: 9}) // from a delayed writer
+		got, err = s.Heartbeats(t.Context())
 		require.NoError(t, err)
-		require.ElementsMatch(t, []store.Beat{first, second}, got)
-		later := store.Beat{Cluster: 0, Partition: 64, At: now.Add(time.Hour), Epoch: 5 << 32}
-		beat(later)
-		got, err = s.Beats(t.Context())
+		require.ElementsMatch(t, []store.Heartbeat{first, second}, got)
+		later := store.Heartbeat{Database: 0, Partition: 64, At: now.Add(time.Hour), Epoch: 5 << 32}
+		heartbeat(later)
+		got, err = s.Heartbeats(t.Context())
 		require.NoError(t, err)
-		require.ElementsMatch(t, []store.Beat{later, second}, got)
-		require.ErrorIs(t, s.Beat(t.Context(), []store.Beat{{Epoch: -1, At: now}}), likes.ErrInvalid)
-		require.ErrorIs(t, s.Beat(t.Context(), []store.Beat{{At: now, Applied: time.Unix(-1, 0)}}), likes.ErrInvalid)
+		require.ElementsMatch(t, []store.Heartbeat{later, second}, got)
+		require.ErrorIs(t, s.Heartbeat(t.Context(), []store.Heartbeat{{Epoch: -1, At: now}}), likes.ErrInvalid)
+		require.ErrorIs(t, s.Heartbeat(t.Context(), []store.Heartbeat{{At: now, Applied: time.Unix(-1, 0)}}), likes.ErrInvalid)
 
 		// Somebody else's field is no beat, and does not hide the others.
-		require.NoError(t, s.Client().HSet(t.Context(), s.BeatsKey(), "x", "y", "1:-2", "3:4").Err())
-		got, err = s.Beats(t.Context())
+		require.NoError(t, s.Client().HSet(t.Context(), s.HeartbeatsKey(), "x", "y", "1:-2", "3:4").Err())
+		got, err = s.Heartbeats(t.Context())
 		require.NoError(t, err)
 		require.Len(t, got, 2)
 	})
@@ -136,25 +136,25 @@ func TestBeats_WithoutItsAppliedTimeAHeartbeatIsMissing(t *testing.T) {
 	everywhere(t, func(t *testing.T, addrs []string) {
 		s := settled(t, config(addrs...))
 		now := time.Now().UTC().Truncate(time.Microsecond)
-		only := func() store.Beat {
+		only := func() store.Heartbeat {
 			t.Helper()
-			all, err := s.Beats(t.Context())
+			all, err := s.Heartbeats(t.Context())
 			require.NoError(t, err)
 			require.Len(t, all, 1)
 			return all[0]
 		}
-		said := store.Beat{Cluster: 1, Partition: 5, At: now, Epoch: 4, Applied: now.Add(-time.Hour)}
-		require.NoError(t, s.Beat(t.Context(), []store.Beat{said}))
+		said := store.Heartbeat{Database: 1, Partition: 5, At: now, Epoch: 4, Applied: now.Add(-time.Hour)}
+		require.NoError(t, s.Heartbeat(t.Context(), []store.Heartbeat{said}))
 		require.Equal(t, said, only())
-		require.Equal(t, fmt.Sprintf("%d:4", now.UnixMicro()), s.Client().HGet(t.Context(), s.BeatsKey(), "1:5").Val(), "73db2665 reads this")
+		require.Equal(t, fmt.Sprintf("%d:4", now.UnixMicro()), s.Client().HGet(t.Context(), s.HeartbeatsKey(), "1:5").Val(), "73db2665 reads this")
 
-		require.NoError(t, s.Client().HSet(t.Context(), s.BeatsKey(), "1:5", fmt.Sprintf("%d:4", now.UnixMicro()+1)).Err())
-		all, err := s.Beats(t.Context())
+		require.NoError(t, s.Client().HSet(t.Context(), s.HeartbeatsKey(), "1:5", fmt.Sprintf("%d:4", now.UnixMicro()+1)).Err())
+		all, err := s.Heartbeats(t.Context())
 		require.NoError(t, err)
 		require.Empty(t, all, "the other fields are of another heartbeat")
 
-		unknown := store.Beat{Cluster: 1, Partition: 5, At: now.Add(3 * time.Second), Epoch: 4}
-		require.NoError(t, s.Beat(t.Context(), []store.Beat{unknown}))
+		unknown := store.Heartbeat{Database: 1, Partition: 5, At: now.Add(3 * time.Second), Epoch: 4}
+		require.NoError(t, s.Heartbeat(t.Context(), []store.Heartbeat{unknown}))
 		require.Equal(t, unknown, only(), "nobody can tell, which is said")
 	})
 }
@@ -165,7 +165,7 @@ func TestOnlyStoredRecentsAreShortened(t *testing.T) {
 		s := settled(t, cfg)
 		note := func(user int, clock int64) {
 			var errs [1]error
-			s.Recents().Note(t.Context(), []store.CellKey{edge(1, user)}, []store.CellValue{{Version: clock, N: 1}}, errs[:])
+			s.Recents().Note(t.Context(), []store.CacheKey{edge(1, user)}, []store.CacheValue{{Version: clock, N: 1}}, errs[:])
 			require.NoError(t, errs[0])
 		}
 		short := func(user int) bool {

@@ -60,57 +60,57 @@ func both(t *testing.T, f func(t *testing.T, addrs []string)) {
 	t.Run("cluster", func(t *testing.T) { f(t, containers.SharedRedisCluster(t).Addrs()) })
 }
 
-func counter(id int) store.CellKey {
-	return store.CellKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(id)}}
+func counter(id int) store.CacheKey {
+	return store.CacheKey{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(id)}}
 }
 
-func edge(id, user int) store.CellKey {
+func edge(id, user int) store.CacheKey {
 	k := counter(id)
 	k.User = likes.UserID(user)
 	return k
 }
 
-func counters(n int) []store.CellKey {
-	keys := make([]store.CellKey, n)
+func counters(n int) []store.CacheKey {
+	keys := make([]store.CacheKey, n)
 	for i := range keys {
 		keys[i] = counter(i + 1)
 	}
 	return keys
 }
 
-func value(version, n int64) store.CellValue { return store.CellValue{Version: version, N: n} }
+func value(version, n int64) store.CacheValue { return store.CacheValue{Version: version, N: n} }
 
-func newMark() (id store.MarkID) {
+func newMark() (id store.LeaseID) {
 	_, _ = rand.Read(id[:])
 	return id
 }
 
-func (s cells) get(keys ...store.CellKey) []store.Cell {
-	out := make([]store.Cell, len(keys))
+func (s cells) get(keys ...store.CacheKey) []store.CacheEntry {
+	out := make([]store.CacheEntry, len(keys))
 	s.Get(s.Context(), keys, out)
 	return out
 }
 
 // one reads a cell that can be read.
-func (s cells) one(k store.CellKey) store.Cell {
+func (s cells) one(k store.CacheKey) store.CacheEntry {
 	s.Helper()
 	c := s.get(k)[0]
 	require.NoError(s, c.Err)
 	return c
 }
 
-func (s cells) mark(id store.MarkID, keys ...store.CellKey) {
+func (s cells) mark(id store.LeaseID, keys ...store.CacheKey) {
 	s.Helper()
 	out := make([]error, len(keys))
-	s.Mark(s.Context(), id, keys, out)
+	s.TakeLeases(s.Context(), id, keys, out)
 	for _, err := range out {
 		require.NoError(s, err)
 	}
 }
 
 // offer puts the same value into cells.
-func (s cells) offer(id store.MarkID, v store.CellValue, keys ...store.CellKey) error {
-	values, out := make([]store.CellValue, len(keys)), make([]error, len(keys))
+func (s cells) offer(id store.LeaseID, v store.CacheValue, keys ...store.CacheKey) error {
+	values, out := make([]store.CacheValue, len(keys)), make([]error, len(keys))
 	for i := range values {
 		values[i] = v
 	}
@@ -123,34 +123,34 @@ func (s cells) offer(id store.MarkID, v store.CellValue, keys ...store.CellKey) 
 	return nil
 }
 
-func (s cells) put(id store.MarkID, v store.CellValue, keys ...store.CellKey) {
+func (s cells) put(id store.LeaseID, v store.CacheValue, keys ...store.CacheKey) {
 	s.Helper()
 	require.NoError(s, s.offer(id, v, keys...))
 }
 
 // fill marks cells and puts a value there.
-func (s cells) fill(v store.CellValue, keys ...store.CellKey) {
+func (s cells) fill(v store.CacheValue, keys ...store.CacheKey) {
 	s.Helper()
 	id := newMark()
 	s.mark(id, keys...)
 	s.put(id, v, keys...)
 }
 
-func (s cells) holds(v store.CellValue, keys ...store.CellKey) {
+func (s cells) holds(v store.CacheValue, keys ...store.CacheKey) {
 	s.Helper()
 	for i, c := range s.get(keys...) {
-		require.Equal(s, store.Cell{CellValue: v, Present: true}, c, "%v", keys[i])
+		require.Equal(s, store.CacheEntry{CacheValue: v, Present: true}, c, "%v", keys[i])
 	}
 }
 
-func (s cells) misses(keys ...store.CellKey) {
+func (s cells) misses(keys ...store.CacheKey) {
 	s.Helper()
 	for i, c := range s.get(keys...) {
-		require.Equal(s, store.Cell{}, c, "%v", keys[i])
+		require.Equal(s, store.CacheEntry{}, c, "%v", keys[i])
 	}
 }
 
-func (s cells) ttl(k store.CellKey) time.Duration {
+func (s cells) ttl(k store.CacheKey) time.Duration {
 	s.Helper()
 	d, err := s.Client().PTTL(s.Context(), s.Key(k)).Result()
 	require.NoError(s, err)
@@ -160,18 +160,18 @@ func (s cells) ttl(k store.CellKey) time.Duration {
 func TestPut(t *testing.T) {
 	both(t, func(t *testing.T, addrs []string) {
 		s := settled(t, config(addrs...))
-		for name, k := range map[string]store.CellKey{"counter": counter(1), "shard": shardOf(1), "edge": edge(1, 7)} {
+		for name, k := range map[string]store.CacheKey{"counter": counter(1), "shard": shardOf(1), "edge": edge(1, 7)} {
 			t.Run(name, func(t *testing.T) {
 				s := cells{s.Store, t}
 				a, b := newMark(), newMark()
 				s.misses(k)
 				s.put(a, value(5, 1), k)
 				s.misses(k) // there was no mark
-				s.put(store.MarkID{}, value(5, 1), k)
+				s.put(store.LeaseID{}, value(5, 1), k)
 				s.misses(k)
 
 				s.mark(a, k)
-				require.Equal(t, store.Cell{Marked: k.User != 0}, s.one(k))
+				require.Equal(t, store.CacheEntry{Leased: k.User != 0}, s.one(k))
 				s.put(b, value(5, 1), k) // without its own lease, so a's lease is revoked
 				s.misses(k)
 				s.put(a, value(5, 1), k)
@@ -180,21 +180,21 @@ func TestPut(t *testing.T) {
 				s.mark(a, k)
 				s.mark(b, k)
 				s.put(a, value(5, 1), k)
-				require.Equal(t, store.Cell{CellValue: value(5, 1), Present: true, Marked: k.User != 0}, s.one(k))
+				require.Equal(t, store.CacheEntry{CacheValue: value(5, 1), Present: true, Leased: k.User != 0}, s.one(k))
 				s.put(b, value(4, 0), k) // older: only the mark goes
 				s.holds(value(5, 1), k)
 				s.put(b, value(6, 0), k) // newer, without a mark
 				s.holds(value(6, 0), k)
 				s.put(b, value(6, 1), k) // as new: the one that is there stays
 				s.holds(value(6, 0), k)
-				s.put(store.MarkID{}, store.CellValue{Epoch: 1, Version: 1, N: 1}, k)
+				s.put(store.LeaseID{}, store.CacheValue{Epoch: 1, Version: 1, N: 1}, k)
 				if name == "counter" { // a new epoch empties an item's hash
 					s.misses(k)
-					s.fill(store.CellValue{Epoch: 1, Version: 1, N: 1}, k)
+					s.fill(store.CacheValue{Epoch: 1, Version: 1, N: 1}, k)
 				}
-				s.holds(store.CellValue{Epoch: 1, Version: 1, N: 1}, k)
-				s.put(store.MarkID{}, value(9, 0), k) // of an older epoch
-				s.holds(store.CellValue{Epoch: 1, Version: 1, N: 1}, k)
+				s.holds(store.CacheValue{Epoch: 1, Version: 1, N: 1}, k)
+				s.put(store.LeaseID{}, value(9, 0), k) // of an older epoch
+				s.holds(store.CacheValue{Epoch: 1, Version: 1, N: 1}, k)
 			})
 		}
 	})
@@ -203,7 +203,7 @@ func TestPut(t *testing.T) {
 func TestDrop(t *testing.T) {
 	both(t, func(t *testing.T, addrs []string) {
 		s := settled(t, config(addrs...))
-		var keys []store.CellKey
+		var keys []store.CacheKey
 		for id := range 50 {
 			keys = append(keys, counter(id+1), edge(id+1, 7))
 		}
@@ -230,9 +230,9 @@ func TestVersionsAreNotNumbers(t *testing.T) {
 	const big = 1<<62 + 1<<53
 	k := edge(1, 1)
 	s.fill(value(big+1, 1), k)
-	s.put(store.MarkID{}, value(big, 0), k)
+	s.put(store.LeaseID{}, value(big, 0), k)
 	s.holds(value(big+1, 1), k)
-	s.put(store.MarkID{}, value(big+2, 0), k)
+	s.put(store.LeaseID{}, value(big+2, 0), k)
 	s.holds(value(big+2, 0), k)
 }
 
@@ -251,7 +251,7 @@ func TestTTL(t *testing.T) {
 		s.mark(newMark(), c)
 		require.LessOrEqual(t, s.ttl(c), redis.YoungTTL, "a mark does not prolong a value")
 		s.Settle()
-		s.put(store.MarkID{}, value(2, 1), c, e)
+		s.put(store.LeaseID{}, value(2, 1), c, e)
 		require.LessOrEqual(t, s.ttl(c), redis.YoungTTL, "nor does another value")
 		c, e = counter(3), edge(3, 3)
 		s.fill(value(1, 1), c, e)
@@ -276,8 +276,8 @@ func TestManyKeysInOneCall(t *testing.T) {
 		s := settled(t, config(addrs...))
 		keys := counters(500)
 		id := newMark()
-		var known []store.CellKey
-		var values []store.CellValue
+		var known []store.CacheKey
+		var values []store.CacheValue
 		for i := 0; i < len(keys); i += 2 {
 			known = append(known, keys[i])
 			values = append(values, value(int64(i), int64(1000+i)))
@@ -289,11 +289,11 @@ func TestManyKeysInOneCall(t *testing.T) {
 			require.NoError(t, c.Err)
 			require.Equal(t, i%2 == 0, c.Present, "unknown is a miss and not 0")
 			if c.Present {
-				require.Equal(t, value(int64(i), int64(1000+i)), c.CellValue)
+				require.Equal(t, value(int64(i), int64(1000+i)), c.CacheValue)
 			}
 		}
 		// The same cell twice, edges and counters mixed, nothing at all.
-		mixed := []store.CellKey{keys[0], edge(1, 1), keys[0], keys[1]}
+		mixed := []store.CacheKey{keys[0], edge(1, 1), keys[0], keys[1]}
 		got := s.get(mixed...)
 		require.Equal(t, got[0], got[2])
 		require.True(t, got[0].Present)
@@ -320,10 +320,10 @@ func TestOtherHistories(t *testing.T) {
 	s.holds(value(3, 1), c, e)
 
 	// The other instance has not read yet and writes with the old label.
-	require.NoError(t, other.offer(store.MarkID{}, value(9, 1), c, e))
+	require.NoError(t, other.offer(store.LeaseID{}, value(9, 1), c, e))
 	s.misses(c, e)
 	other.misses(c, e)
-	require.NoError(t, other.offer(store.MarkID{}, value(9, 1), c, e))
+	require.NoError(t, other.offer(store.LeaseID{}, value(9, 1), c, e))
 	s.misses(c, e)
 }
 
@@ -338,7 +338,7 @@ func TestWrongLabel(t *testing.T) {
 	s.fill(value(3, 1), c)
 	s.holds(value(3, 1), c)
 	wrong.Mislabel("0123456789ab")
-	wrong.put(store.MarkID{}, value(2, 1), c)
+	wrong.put(store.LeaseID{}, value(2, 1), c)
 	require.False(t, s.one(c).Present)
 }
 
@@ -352,9 +352,9 @@ func TestReplicaHasNoCells(t *testing.T) {
 	require.NoError(t, s.Client().Do(t.Context(), "replicaof", "127.0.0.1", "1").Err())
 	s.misses(counter(1))
 	out := make([]error, 1)
-	s.Mark(t.Context(), newMark(), []store.CellKey{counter(1)}, out)
+	s.TakeLeases(t.Context(), newMark(), []store.CacheKey{counter(1)}, out)
 	require.ErrorIs(t, out[0], likes.ErrUnavailable)
-	require.ErrorIs(t, s.offer(store.MarkID{}, value(1, 1), counter(1)), likes.ErrUnavailable)
+	require.ErrorIs(t, s.offer(store.LeaseID{}, value(1, 1), counter(1)), likes.ErrUnavailable)
 	require.NoError(t, s.Client().Do(t.Context(), "replicaof", "no", "one").Err())
 	s.misses(counter(1))
 	s.fill(value(2, 1), counter(1))
@@ -400,4 +400,4 @@ func TestFlush(t *testing.T) {
 }
 
 // shardOf is a count that has a key of its own, unlike those in an item's hash.
-func shardOf(id int) store.CellKey { return store.CellOf(store.KeyOf(counter(id)).Shard(0)) }
+func shardOf(id int) store.CacheKey { return store.CacheKeyOf(store.KeyOf(counter(id)).Shard(0)) }

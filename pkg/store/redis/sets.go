@@ -20,7 +20,7 @@ import (
 const (
 	// setKind accepts notes. youngSetKind does not, so that a set from just after a failover cannot outlive its short TTL.
 	setKind, youngSetKind = "w", "y"
-	setHeaderLen          = labelLen + 1 + len(store.MarkID{})
+	setHeaderLen          = labelLen + 1 + len(store.LeaseID{})
 	// maxSetBytes ends the growth of a set that is written to but never read.
 	maxSetBytes = 1 << 20
 	// A process keeps up to maxLargeSets bytes of the sets that exceed largeSet, and only asks whether they have changed.
@@ -144,21 +144,21 @@ func setData(text string, h *history, kinds string) string {
 }
 
 // LeaseSet implements [store.SetCache].
-func (s *Store) LeaseSet(ctx context.Context, user likes.UserID, lease store.MarkID) error {
+func (s *Store) LeaseSet(ctx context.Context, user likes.UserID, lease store.LeaseID) error {
 	var out [1]store.CachedSet
 	s.TakeSets(ctx, []likes.UserID{user}, lease, out[:])
 	return out[0].Err
 }
 
 // TakeSets is like LeaseSet for several users, and returns the entries that the lease has replaced.
-func (s *Store) TakeSets(ctx context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet) {
+func (s *Store) TakeSets(ctx context.Context, users []likes.UserID, lease store.LeaseID, out []store.CachedSet) {
 	clear(out)
 	errs := make([]error, len(users))
 	s.writeNamed(ctx, len(users), s.setNames(users), errs, func(ctx context.Context, g *group[string], h *history) {
 		g.alone = true
 		swaps := make([]*driver.StringCmd, len(g.at))
 		now, _ := readInHistory(ctx, s, g, func(n int) driver.Cmder {
-			swaps[n] = driver.NewStringCmd(ctx, "set", g.cells[n], h.label+markField(lease), "px", markTTL.Milliseconds(), "get")
+			swaps[n] = driver.NewStringCmd(ctx, "set", g.cells[n], h.label+leaseField(lease), "px", entryLeaseTTL.Milliseconds(), "get")
 			return swaps[n]
 		})
 		for n, i := range g.at {
@@ -175,14 +175,14 @@ func (s *Store) TakeSets(ctx context.Context, users []likes.UserID, lease store.
 }
 
 // PutSet implements [store.SetCache].
-func (s *Store) PutSet(ctx context.Context, user likes.UserID, lease store.MarkID, data string) error {
+func (s *Store) PutSet(ctx context.Context, user likes.UserID, lease store.LeaseID, data string) error {
 	var out [1]error
 	s.PutSets(ctx, []likes.UserID{user}, lease, []string{data}, out[:])
 	return out[0]
 }
 
 // PutSets is like PutSet for several users.
-func (s *Store) PutSets(ctx context.Context, users []likes.UserID, lease store.MarkID, data []string, out []error) {
+func (s *Store) PutSets(ctx context.Context, users []likes.UserID, lease store.LeaseID, data []string, out []error) {
 	s.writeNamed(ctx, len(users), s.setNames(users), out, func(ctx context.Context, g *group[string], h *history) {
 		g.alone = true
 		kind, young := setKind, h.young(time.Now())
@@ -190,7 +190,7 @@ func (s *Store) PutSets(ctx context.Context, users []likes.UserID, lease store.M
 			kind = youngSetKind
 		}
 		entry := func(i int) string { return h.label + kind + string(lease[:]) + data[i] }
-		s.runOnEach(ctx, g, out, putSetsScript, entry, h.label+markField(lease), ttl(s.cfg.CounterTTL, young).Milliseconds())
+		s.runOnEach(ctx, g, out, putSetsScript, entry, h.label+leaseField(lease), ttl(s.cfg.CounterTTL, young).Milliseconds())
 	})
 }
 

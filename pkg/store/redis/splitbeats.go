@@ -10,34 +10,34 @@ import (
 	"likectl/pkg/store"
 )
 
-// BeatsByDatabase returns a heartbeat store that uses one Redis key per database, so that adding databases does not make
+// HeartbeatsByDatabase returns a heartbeat store that uses one Redis key per database, so that adding databases does not make
 // any key larger. Earlier releases of likectl read only the key of the first database. To support them, all heartbeats
 // are written to that key for as long as the split function returns false.
-func (s *Store) BeatsByDatabase(databases int, split func() bool) store.Beats {
-	b := splitBeats{s: s, split: split, keys: []string{s.beatsKey()}}
+func (s *Store) HeartbeatsByDatabase(databases int, split func() bool) store.Heartbeats {
+	b := splitHeartbeats{s: s, split: split, keys: []string{s.heartbeatsKey()}}
 	for n := 1; n < databases; n++ {
-		b.keys = append(b.keys, s.beatsKey()+":"+strconv.Itoa(n))
+		b.keys = append(b.keys, s.heartbeatsKey()+":"+strconv.Itoa(n))
 	}
 	return b
 }
 
-type splitBeats struct {
+type splitHeartbeats struct {
 	s     *Store
 	split func() bool
 	keys  []string
 }
 
-// Beat stores heartbeats, which must all belong to the same database.
-func (b splitBeats) Beat(ctx context.Context, beats []store.Beat) error {
-	if len(beats) == 0 || !b.split() {
-		return b.s.Beat(ctx, beats)
+// Heartbeat stores heartbeats, which must all belong to the same database.
+func (b splitHeartbeats) Heartbeat(ctx context.Context, heartbeats []store.Heartbeat) error {
+	if len(heartbeats) == 0 || !b.split() {
+		return b.s.Heartbeat(ctx, heartbeats)
 	}
-	return b.s.beatIn(ctx, b.keys[beats[0].Cluster], beats)
+	return b.s.heartbeatIn(ctx, b.keys[heartbeats[0].Database], heartbeats)
 }
 
-// Beats returns the heartbeats from all readable keys, and fails only if no key can be read. A partial result is safe,
+// Heartbeats returns the heartbeats from all readable keys, and fails only if no key can be read. A partial result is safe,
 // because readers bypass the cache for a database that has no heartbeats.
-func (b splitBeats) Beats(ctx context.Context) (all []store.Beat, _ error) {
+func (b splitHeartbeats) Heartbeats(ctx context.Context) (all []store.Heartbeat, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, b.s.cfg.Timeout)
 	defer cancel()
 	reads := make([]*driver.MapStringStringCmd, len(b.keys))
@@ -60,7 +60,7 @@ func (b splitBeats) Beats(ctx context.Context) (all []store.Beat, _ error) {
 	failed := errors.Join(errs...)
 	for i, read := range reads {
 		if errs[i] == nil {
-			all, failed = append(all, parseBeats(read.Val())...), nil
+			all, failed = append(all, parseHeartbeats(read.Val())...), nil
 		}
 	}
 	return all, failed

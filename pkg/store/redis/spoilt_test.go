@@ -21,7 +21,7 @@ func TestSpoiltKeys(t *testing.T) {
 			"empty": "", "number": "42", "word": "many", "zero": "0", "short": good[:len(good)-1], "long": good + strings.Repeat("0", 20),
 			"upper": strings.ToUpper(good), "signed": "-" + good, "binary": "\x00\xff" + good, "negative": good[:12] + "ffffffffffffffff" + good[28:],
 		}
-		for _, k := range []store.CellKey{shardOf(1), edge(1, 2)} {
+		for _, k := range []store.CacheKey{shardOf(1), edge(1, 2)} {
 			key := s.Key(k)
 			s.fill(value(1, 1), k)
 			right, err := s.Client().HGet(t.Context(), key, "v").Result()
@@ -40,7 +40,7 @@ func TestSpoiltKeys(t *testing.T) {
 				require.True(t, s.one(k).Present, name)
 			}
 		}
-		for _, k := range []store.CellKey{counter(1), shardOf(1), edge(1, 2)} {
+		for _, k := range []store.CacheKey{counter(1), shardOf(1), edge(1, 2)} {
 			key := s.Key(k)
 			for _, command := range [][]any{{"set", key, "42"}, {"set", key, ""}, {"rpush", key, "v", "1"}, {"zadd", key, 1, "v"}} {
 				spoil := func() {
@@ -53,7 +53,7 @@ func TestSpoiltKeys(t *testing.T) {
 				s.holds(value(3, 1), k)
 				spoil()
 				out := make([]error, 1)
-				s.Mark(t.Context(), newMark(), []store.CellKey{k}, out)
+				s.TakeLeases(t.Context(), newMark(), []store.CacheKey{k}, out)
 				require.Error(t, out[0])
 				s.fill(value(3, 1), k)
 				s.holds(value(3, 1), k)
@@ -68,7 +68,7 @@ func TestSpoiltKeys(t *testing.T) {
 
 func TestValueText(t *testing.T) {
 	const label = "0123456789ab"
-	for _, v := range []store.CellValue{{}, value(1, 0), {Epoch: 1<<63 - 1, Version: 1<<63 - 1, N: 1<<63 - 1}, {N: -1}, {Epoch: 3<<32 | 7, Version: 12, N: 34}} {
+	for _, v := range []store.CacheValue{{}, value(1, 0), {Epoch: 1<<63 - 1, Version: 1<<63 - 1, N: 1<<63 - 1}, {N: -1}, {Epoch: 3<<32 | 7, Version: 12, N: 34}} {
 		text := redis.AppendValue(label, v)
 		require.LessOrEqual(t, len(text), 64, "or Redis keeps the cell as a hash table")
 		l, got, ok := redis.ParseValue(text)

@@ -61,7 +61,7 @@ type Store struct {
 	gets, marks, puts, drops sync.Pool
 }
 
-var _ store.Cells = (*Store)(nil)
+var _ store.SharedCache = (*Store)(nil)
 
 // Open connects to Redis. It fails only on problems that need an operator: bad
 // configuration, rejected credentials or an old server. If Redis is down it
@@ -99,10 +99,10 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	})
 
 	s.logDeletions = s.newLogDeletions()
-	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
-	s.marks.New = func() any { return &batch[markCell]{fresh: s.newMark} }
-	s.puts.New = func() any { return &batch[putCell]{fresh: func() *putCell { return new(putCell) }} }
-	s.drops.New = func() any { return &batch[dropCell]{fresh: s.newDrop} }
+	s.gets.New = func() any { return &batch[getEntry]{fresh: s.newGet} }
+	s.marks.New = func() any { return &batch[leaseEntry]{fresh: s.newMark} }
+	s.puts.New = func() any { return &batch[putEntry]{fresh: func() *putEntry { return new(putEntry) }} }
+	s.drops.New = func() any { return &batch[dropEntry]{fresh: s.newDrop} }
 
 	switch err := s.start(ctx); {
 	case err == nil:

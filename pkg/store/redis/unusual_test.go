@@ -24,17 +24,17 @@ func TestScriptsDoNotDependOnTheServersLocale(t *testing.T) {
 	require.EqualValues(t, 1, direct(t, addr).Eval(ctx, "return 'b' < 'a'", nil).Val())
 	c := config(addr)
 	s := settled(t, c)
-	for _, k := range []store.CellKey{counter(1), edge(2, 1)} {
-		for _, v := range []store.CellValue{{Version: 0xa9}, {Version: 0xaa}, {Version: 0xb4}, {Version: 1 << 53}, {Version: 1<<53 + 1}, {Epoch: 1}, {Epoch: 2}} {
+	for _, k := range []store.CacheKey{counter(1), edge(2, 1)} {
+		for _, v := range []store.CacheValue{{Version: 0xa9}, {Version: 0xaa}, {Version: 0xb4}, {Version: 1 << 53}, {Version: 1<<53 + 1}, {Epoch: 1}, {Epoch: 2}} {
 			v.N = 1
 			s.fill(v, k)
 			s.fill(value(0xa8, 1), k)
-			require.Equal(t, v, s.one(k).CellValue, "%+v", v)
+			require.Equal(t, v, s.one(k).CacheValue, "%+v", v)
 		}
 	}
 
-	keys := []store.CellKey{edge(1, 1)}
-	s.Recents().Note(ctx, keys, []store.CellValue{value(0xaa, 1)}, make([]error, 1))
+	keys := []store.CacheKey{edge(1, 1)}
+	s.Recents().Note(ctx, keys, []store.CacheValue{value(0xaa, 1)}, make([]error, 1))
 	shortenedBy := func(w store.Write) bool {
 		s.ShortenRecents(ctx, []store.Write{w}, time.Minute)
 		return s.Client().PTTL(ctx, c.Prefix+"r:e:1:1:1:1").Val() <= time.Minute

@@ -10,45 +10,45 @@ import (
 	"likectl/pkg/store"
 )
 
-// markTTL is the minimum lifetime of a lease on an empty entry. It exceeds the duration of any operation.
-const markTTL = 20 * time.Second
+// entryLeaseTTL is the minimum lifetime of a lease on an empty entry. It exceeds the duration of any operation.
+const entryLeaseTTL = 20 * time.Second
 
-// markCell holds the commands that take a lease on one cache entry.
-type markCell struct {
+// leaseEntry holds the commands that take a lease on one cache entry.
+type leaseEntry struct {
 	key, field, label string
 	set               *driver.IntCmd
 	expire            *driver.IntCmd
 }
 
-func (s *Store) newMark() *markCell {
-	c := new(markCell)
+func (s *Store) newMark() *leaseEntry {
+	c := new(leaseEntry)
 	c.set = driver.NewIntCmd(s.base, "hset", &c.key, &c.field, &c.label)
-	c.expire = driver.NewIntCmd(s.base, "pexpire", &c.key, markTTL.Milliseconds(), "nx")
+	c.expire = driver.NewIntCmd(s.base, "pexpire", &c.key, entryLeaseTTL.Milliseconds(), "nx")
 	return c
 }
 
-// Mark implements [store.Cells].
-func (s *Store) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey, out []error) {
+// TakeLeases implements [store.SharedCache].
+func (s *Store) TakeLeases(ctx context.Context, id store.LeaseID, keys []store.CacheKey, out []error) {
 	clear(out)
-	if id == (store.MarkID{}) {
+	if id == (store.LeaseID{}) {
 		fill(out, likes.Errorf(likes.ErrInvalid, "mark cache entries in %s: the mark has no id", s))
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	b := s.marks.Get().(*batch[markCell]) //nolint:forcetypeassert // the pool holds only this type
+	b := s.marks.Get().(*batch[leaseEntry]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.marks.Put(b)
-	field := markField(id)
-	b.splitNamed(ctx, s, len(keys), cellNames(s.cfg.Prefix, keys),
-		func(c *markCell, i int, key string) {
+	field := leaseField(id)
+	b.splitNamed(ctx, s, len(keys), entryNames(s.cfg.Prefix, keys),
+		func(c *leaseEntry, i int, key string) {
 			c.key, c.field = key, field+counterField(sharedCounter(keys[i]))
 		},
 		func(i int, err error) { out[i] = writeErr("mark", "cluster", err) })
-	b.run(func(g *group[markCell]) { s.mark(ctx, g, out) })
+	b.run(func(g *group[leaseEntry]) { s.mark(ctx, g, out) })
 }
 
 // mark takes a lease on each of the group's cache entries, which are all on one node.
-func (s *Store) mark(ctx context.Context, g *group[markCell], out []error) {
+func (s *Store) mark(ctx context.Context, g *group[leaseEntry], out []error) {
 	h, err := s.history(ctx, g.client, g.node)
 	if err != nil {
 		s.failAll(ctx, "mark", g.node, g.at, out, err)
@@ -107,37 +107,37 @@ func (s *Store) failAll(ctx context.Context, what string, n *node, at []int, out
 	}
 }
 
-// dropCell holds the command that deletes one entry.
-type dropCell struct {
+// dropEntry holds the command that deletes one entry.
+type dropEntry struct {
 	key    string
 	unlink *driver.IntCmd
 }
 
-func (s *Store) newDrop() *dropCell {
-	c := new(dropCell)
+func (s *Store) newDrop() *dropEntry {
+	c := new(dropEntry)
 	c.unlink = driver.NewIntCmd(s.base, "unlink", &c.key)
 	return c
 }
 
-// Drop implements [store.Cells].
-func (s *Store) Drop(ctx context.Context, keys []store.CellKey, out []error) {
+// Drop implements [store.SharedCache].
+func (s *Store) Drop(ctx context.Context, keys []store.CacheKey, out []error) {
 	if err := s.gate.refusal(); err != nil {
 		fill(out, writeErr("drop", "cluster", err))
 		return
 	}
-	s.unlink(ctx, len(keys), cellNames(s.cfg.Prefix, keys), out)
+	s.unlink(ctx, len(keys), entryNames(s.cfg.Prefix, keys), out)
 }
 
 func (s *Store) unlink(ctx context.Context, keys int, name namer, out []error) {
 	clear(out)
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	b := s.drops.Get().(*batch[dropCell]) //nolint:forcetypeassert // the pool holds only this type
+	b := s.drops.Get().(*batch[dropEntry]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.drops.Put(b)
 	b.splitUnchecked(ctx, s, keys, name,
-		func(c *dropCell, _ int, key string) { c.key = key },
+		func(c *dropEntry, _ int, key string) { c.key = key },
 		func(i int, err error) { out[i] = writeErr("drop", "cluster", err) })
-	b.run(func(g *group[dropCell]) {
+	b.run(func(g *group[dropEntry]) {
 		for _, c := range g.cells[:len(g.at)] {
 			g.cmds = append(g.cmds, c.unlink)
 		}

@@ -170,7 +170,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	}
 	var d store.Drift
 	err := s.writeWithDirtyRow(ctx, "repair counter", nil, func(ctx context.Context, w *conn) error {
-		s.dirty.addKey(store.CellOf(k)) // refresh the cache even without drift; see [store.DirtyLog]
+		s.dirty.addKey(store.CacheKeyOf(k)) // refresh the cache even without drift; see [store.DirtyLog]
 		var row store.CountRow
 		var err error
 		if d, row, err = w.drift(ctx, k); err != nil || d.Stored == d.Edges {

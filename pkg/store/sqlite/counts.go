@@ -124,8 +124,8 @@ func (s *Store) ReadCounts(ctx context.Context, q store.CountQuery) (store.Count
 			hash := s.HashUser(q.Users[i])
 			r.bindBytes(hash[:])
 			err = r.query(ctx, selectErased, 1, func(v []driver.Value) {
-				if out.Floors[i] = store.Erased; number(v[1]) == 0 {
-					out.Floors[i] = store.MergeAnnounced
+				if out.ErasureStates[i] = store.Erased; number(v[1]) == 0 {
+					out.ErasureStates[i] = store.MergeAnnounced
 				}
 			})
 		}
@@ -156,7 +156,7 @@ func (c *conn) readCount(ctx context.Context, out *store.Counted) error {
 }
 
 // ClearRedo implements [store.CountLedger].
-func (s *Store) ClearRedo(ctx context.Context, topic string, of store.Share) error {
+func (s *Store) ClearRedo(ctx context.Context, topic string, of store.PartitionLease) error {
 	return s.write(ctx, "clear a redo record", func(ctx context.Context, w *conn) error {
 		w.bindText(topic)
 		w.bind(int64(of.Partition), of.Epoch, of.Next)
@@ -178,7 +178,7 @@ func (s *Store) Reshape(ctx context.Context, k store.Key, change func(*store.Sha
 		if ok, refused = change(&shape); !ok || refused != nil {
 			return nil //nolint:nilerr // nothing was written; the callback's error is returned below
 		}
-		s.dirty.addKey(store.CellOf(k))
+		s.dirty.addKey(store.CacheKeyOf(k))
 		w.bindKey(k)
 		err := w.exec(ctx, deleteCount, 1)
 		for shard := 0; err == nil && shard <= shape.Shards; shard++ {

@@ -29,7 +29,7 @@ type dirtyLog struct {
 }
 
 // addKey adds a cache key to this transaction's dirty row.
-func (d *dirtyLog) addKey(k store.CellKey) {
+func (d *dirtyLog) addKey(k store.CacheKey) {
 	if !d.cached {
 		return
 	}
@@ -94,7 +94,7 @@ func dirtyOf(v []driver.Value) store.Dirty {
 	cells, _ := v[1].([]byte)
 	d := store.Dirty{ID: number(v[0])}
 	for ; len(cells) >= cellSize; cells = cells[cellSize:] {
-		d.Keys = append(d.Keys, store.CellKey{
+		d.Keys = append(d.Keys, store.CacheKey{
 			Counter: likes.Counter(binary.BigEndian.Uint16(cells)), //nolint:gosec // only the signedness changes; no bits are lost
 			Item: likes.Item{
 				Type: likes.ItemType(binary.BigEndian.Uint16(cells[2:])), //nolint:gosec // only the signedness changes; no bits are lost
@@ -107,7 +107,7 @@ func dirtyOf(v []driver.Value) store.Dirty {
 }
 
 // State implements [store.DirtyLog] in one snapshot.
-func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
+func (s *Store) State(ctx context.Context, keys []store.CacheKey, out []store.CacheValue) error {
 	if len(keys) == 0 {
 		return nil
 	}
@@ -147,7 +147,7 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 	// Merge the counts and the edges back into the order of the keys.
 	c, e := 0, 0
 	for i, k := range keys {
-		out[i] = store.CellValue{Epoch: epoch}
+		out[i] = store.CacheValue{Epoch: epoch}
 		if k.User == 0 {
 			out[i].Version = counts[c].Version.N
 			out[i].N = counts[c].N

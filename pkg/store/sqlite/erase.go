@@ -35,7 +35,7 @@ func takeRelation(r tables.Relation) statement {
 		change, tables.Names("", t.KeyColumns()), t.Name, r.Match("?"), tables.Names("", t.Columns))
 }
 
-// StepErase implements [store.People] in one transaction.
+// StepErase implements [store.Users] in one transaction.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err

@@ -24,7 +24,7 @@ func (s *Store) WalkUser(ctx context.Context, user likes.UserID, visit func([]li
 }
 
 // MarkDirty inserts a dirty row.
-func (s *Store) MarkDirty(ctx context.Context, keys []store.CellKey) error {
+func (s *Store) MarkDirty(ctx context.Context, keys []store.CacheKey) error {
 	return s.writeWithDirtyRow(ctx, "insert a dirty row", nil, func(context.Context, *conn) error {
 		for _, k := range keys {
 			s.dirty.addKey(k)
@@ -47,7 +47,7 @@ func (s *Store) EraseDirty(ctx context.Context, user likes.UserID, evict func([]
 
 	evicted := map[int64]bool{}
 	for _, row := range rows {
-		if err := evict(slices.DeleteFunc(row.Keys, func(k store.CellKey) bool { return k.User != user })); err != nil {
+		if err := evict(slices.DeleteFunc(row.Keys, func(k store.CacheKey) bool { return k.User != user })); err != nil {
 			return err
 		}
 		evicted[row.ID] = true

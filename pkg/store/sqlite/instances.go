@@ -58,7 +58,7 @@ func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id ui
 		id = uint16(mine) //nolint:gosec // instance ids are below 512
 		w.bind(mine)
 		w.bindText(ask.Holder)
-		w.bind(now.Add(ask.Life).UnixMicro())
+		w.bind(now.Add(ask.TTL).UnixMicro())
 		return w.exec(ctx, upsertInstance, 1)
 	})
 	if full && err == nil {

@@ -33,13 +33,13 @@ const (
 
 // Lease implements [store.Ledger] with the local clock. Only one process has the file open, but it may run
 // several aggregators.
-func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.Share, err error) {
+func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.PartitionLease, err error) {
 	if err := ask.Check(); err != nil {
 		return nil, err
 	}
 	err = s.write(ctx, "lease partitions of topic "+ask.Topic, func(ctx context.Context, w *conn) (err error) {
 		now := time.Now()
-		until := now.Add(ask.Life).UnixMicro()
+		until := now.Add(ask.TTL).UnixMicro()
 		fair, err := w.join(ctx, ask, now.UnixMicro(), until)
 		if err != nil {
 			return err
@@ -91,7 +91,7 @@ func (c *conn) join(ctx context.Context, ask store.LeaseAsk, now, until int64) (
 
 // rebalance brings the number of partitions that the aggregator holds towards the given target. It releases the
 // highest-numbered partitions or takes free ones. It returns the leases that the aggregator then holds.
-func (c *conn) rebalance(ctx context.Context, ask store.LeaseAsk, all []store.Progress, fair int, now time.Time, until int64) ([]store.Share, error) {
+func (c *conn) rebalance(ctx context.Context, ask store.LeaseAsk, all []store.Progress, fair int, now time.Time, until int64) ([]store.PartitionLease, error) {
 	held := 0
 	for i := range all {
 		if all[i].Member == ask.Member {
@@ -99,7 +99,7 @@ func (c *conn) rebalance(ctx context.Context, ask store.LeaseAsk, all []store.Pr
 		}
 	}
 
-	leases := make([]store.Share, 0, fair)
+	leases := make([]store.PartitionLease, 0, fair)
 	for i := range all {
 		p := &all[i]
 		switch {
@@ -124,7 +124,7 @@ func (c *conn) rebalance(ctx context.Context, ask store.LeaseAsk, all []store.Pr
 		default:
 			continue
 		}
-		leases = append(leases, p.Share)
+		leases = append(leases, p.PartitionLease)
 	}
 	return leases, nil
 }
@@ -136,8 +136,8 @@ func (c *conn) progress(ctx context.Context, topic string) (all []store.Progress
 		packed, _ := v[3].([]byte)
 		member, _ := v[4].(string)
 		p := store.Progress{
-			Share:  store.Share{Partition: int(number(v[0])), Epoch: number(v[1]), Next: number(v[2]), Unpublished: parseKeys(packed)},
-			Member: member,
+			PartitionLease: store.PartitionLease{Partition: int(number(v[0])), Epoch: number(v[1]), Next: number(v[2]), Unpublished: parseKeys(packed)},
+			Member:         member,
 		}
 		if member != "" {
 			p.Until = instant(v[5])

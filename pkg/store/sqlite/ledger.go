@@ -71,7 +71,7 @@ func (*fencedError) Error() string { return "the partition is not held as the wi
 
 // advance moves the offsets of a window's partitions.
 func (c *conn) advance(ctx context.Context, w store.Window) error {
-	until := time.Now().Add(w.Life).UnixMicro()
+	until := time.Now().Add(w.TTL).UnixMicro()
 	for _, a := range w.Advances {
 		c.bind(a.To)
 		c.bindBytes(appendKeys([]byte{}, a.Unpublished))

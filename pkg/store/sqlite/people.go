@@ -34,7 +34,7 @@ func selectRemains() statement {
 		(SELECT count(*) FROM edges WHERE user_id = u.column1 AND liked = 0), %s FROM (VALUES (?)) AS u`, tables.CountRelations("u.column1"))
 }
 
-// HashUser implements [store.People].
+// HashUser implements [store.Users].
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.hashKey.Hash(user) }
 
 // erasedFilter is an in-memory filter of erased users. It holds the first half of each user's hash, so a match must be
@@ -106,7 +106,7 @@ func (c *conn) areErased(ctx context.Context, hashes []store.UserHash, erased []
 	return nil
 }
 
-// BeginErase implements [store.People]. There is a single writer, so it need not wait for other writes.
+// BeginErase implements [store.Users]. There is a single writer, so it need not wait for other writes.
 func (s *Store) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	return s.beginErase(ctx, users, into, time.Now().UnixMicro())
 }
@@ -198,7 +198,7 @@ func (c *conn) erasure(ctx context.Context, hash store.UserHash) (e store.Erasur
 	return e, there, err
 }
 
-// Erasure implements [store.People].
+// Erasure implements [store.Users].
 func (s *Store) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error) {
 	var e store.Erasure
 	var there bool
@@ -212,7 +212,7 @@ func (s *Store) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, 
 	return e, true, nil
 }
 
-// Unfinished implements [store.People], oldest first.
+// Unfinished implements [store.Users], oldest first.
 func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID, err error) {
 	if err := store.CheckStep(limit); err != nil {
 		return nil, err
@@ -224,7 +224,7 @@ func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID
 	return users, err
 }
 
-// Remains implements [store.People].
+// Remains implements [store.Users].
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (rest store.Remains, err error) {
 	err = s.read(ctx, "count a user's rows", func(r *conn) error {
 		r.bind(int64(user))

@@ -36,7 +36,7 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 		err := s.batch.tally(ctx, w, adds, out)
 		for _, item := range s.batch.items {
 			if item.delta != 0 {
-				s.dirty.addKey(store.CellKey{Counter: item.Counter, Item: item.Item})
+				s.dirty.addKey(store.CacheKey{Counter: item.Counter, Item: item.Item})
 			}
 		}
 		return err

@@ -52,7 +52,7 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 				return err
 			}
 			if changed[i] {
-				s.dirty.addKey(store.CellKey{Counter: t.Counter, Item: t.Item})
+				s.dirty.addKey(store.CacheKey{Counter: t.Counter, Item: t.Item})
 			}
 		}
 		return nil

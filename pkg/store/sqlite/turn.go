@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	_ store.Turns   = (*Store)(nil)
-	_ store.Sampler = (*Store)(nil)
+	_ store.JobLocks = (*Store)(nil)
+	_ store.Sampler  = (*Store)(nil)
 )
 
 // jobRuns holds the time at which each periodic job last ran. The times are kept in memory, since no other process has
@@ -22,8 +22,8 @@ type jobRuns struct {
 	taken map[string]time.Time
 }
 
-// Turn implements [store.Turns].
-func (s *Store) Turn(_ context.Context, name string, every time.Duration) (bool, error) {
+// LockRound implements [store.JobLocks].
+func (s *Store) LockRound(_ context.Context, name string, every time.Duration) (bool, error) {
 	s.jobRuns.mu.Lock()
 	defer s.jobRuns.mu.Unlock()
 	now := time.Now()

@@ -45,7 +45,7 @@ type Database interface {
 	PutItemMerge(ctx context.Context, from, into likes.Item, finished bool) (stored bool, err error)
 	DeleteItemMerge(ctx context.Context, from likes.Item) error
 	WalkUser(ctx context.Context, user likes.UserID, visit func([]likes.Edge) error) error
-	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	MarkDirty(ctx context.Context, keys []store.CacheKey) error
 	OutdateEdges(ctx context.Context) error
 	EraseInJournal(ctx context.Context, user likes.UserID) error
 	UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
@@ -68,7 +68,7 @@ type Shared interface {
 	OutdateCache(ctx context.Context) error
 	Spread(ctx context.Context, topic string) (bool, error)
 	Restarts(ctx context.Context, topic string, epoch likes.Epoch) (map[likes.Epoch]map[int]int64, error)
-	ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error)
+	ClearRedos(ctx context.Context, topic string, of []store.PartitionLease) (cleared []store.PartitionLease, err error)
 }
 
 // AsShared returns a Postgres database with all its methods, and nil for SQLite.

@@ -52,7 +52,7 @@ redis: {addrs: [%s]}
 	require.NoError(t, err)
 	items := [2]int{}
 	for i := 1; items[0] == 0 || items[1] == 0; i++ {
-		items[slots.Cluster(likes.Item{Type: 1, ID: likes.ItemID(i)})] = i
+		items[slots.Database(likes.Item{Type: 1, ID: likes.ItemID(i)})] = i
 	}
 	like := func(u likes.UserID, item int) int {
 		return ask(t, http.MethodPost, s.URL+"/v1/like", user(u), fmt.Sprintf(`{"item_id":"%d","item_type":"post"}`, item)).Status

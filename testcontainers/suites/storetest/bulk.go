@@ -16,7 +16,7 @@ import (
 type BulkStore interface {
 	store.CatalogWriter
 	store.Catalog
-	store.People
+	store.Users
 }
 
 // RunBulk checks [store.CatalogWriter] on an empty store, against single writes to an empty reference.

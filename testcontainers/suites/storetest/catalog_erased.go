@@ -13,7 +13,7 @@ import (
 // ErasableCatalog is a catalog whose users can be erased.
 type ErasableCatalog interface {
 	store.Catalog
-	store.People
+	store.Users
 }
 
 // RunErasedCatalog tests how erasures affect the catalog; open is called as for [RunCatalog].

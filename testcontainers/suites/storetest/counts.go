@@ -15,7 +15,7 @@ import (
 type CountStore interface {
 	store.Ledger
 	store.CountLedger
-	store.People
+	store.Users
 	store.Merges
 	store.DirtyLog
 }
@@ -100,7 +100,7 @@ func RunCounts(t *testing.T, s CountStore) {
 	// Tallies have versions of their own too, and erasures count what windows remove.
 	require.NoError(t, s.BeginErase(ctx, []likes.UserID{1}, 0))
 	require.NoError(t, s.AnnounceMerge(ctx, 2, 3))
-	require.Equal(t, []store.Floor{store.Erased, store.MergeAnnounced, store.NotErased}, read(store.CountQuery{Users: []likes.UserID{1, 2, 3}}).Floors)
+	require.Equal(t, []store.ErasureState{store.Erased, store.MergeAnnounced, store.NotErased}, read(store.CountQuery{Users: []likes.UserID{1, 2, 3}}).ErasureStates)
 	views := store.Key{Counter: likes.Views, Item: k.Item}
 	done, err := commit(store.CountWindow{
 		Window:  store.Window{Adds: []store.Add{{Key: views, Event: likes.EventID{1}, At: at(1)}}},

@@ -73,13 +73,13 @@ func takeDirty(t testing.TB, s Store) []store.Dirty {
 	return rows
 }
 
-func cell(k store.Key) store.CellKey { return store.CellKey{Counter: k.Counter, Item: k.Item} }
+func cell(k store.Key) store.CacheKey { return store.CacheKey{Counter: k.Counter, Item: k.Item} }
 
-func state(t testing.TB, s Store, keys ...store.CellKey) []store.CellValue {
+func state(t testing.TB, s Store, keys ...store.CacheKey) []store.CacheValue {
 	t.Helper()
-	out := make([]store.CellValue, len(keys))
+	out := make([]store.CacheValue, len(keys))
 	for i := range out { // a store overwrites whatever a reused slice held
-		out[i] = store.CellValue{Epoch: -1, Version: -1, N: -1}
+		out[i] = store.CacheValue{Epoch: -1, Version: -1, N: -1}
 	}
 	require.NoError(t, s.State(t.Context(), keys, out))
 	return out
@@ -107,7 +107,7 @@ func testDirtyNothing(t *testing.T, s Store) {
 
 	// A repeated like changes no count, but it does change the edge's cache entry.
 	issue(t, s, set(1, 1, 6))
-	require.Equal(t, []store.CellKey{edge(1, 1)}, takeDirty(t, s)[0].Keys)
+	require.Equal(t, []store.CacheKey{edge(1, 1)}, takeDirty(t, s)[0].Keys)
 }
 
 func testDirtyRepair(t *testing.T, s Store) {
@@ -120,7 +120,7 @@ func testDirtyRepair(t *testing.T, s Store) {
 		require.NoError(t, err)
 		rows := takeDirty(t, s)
 		require.Len(t, rows, 1)
-		require.Equal(t, []store.CellKey{cell(k)}, rows[0].Keys)
+		require.Equal(t, []store.CacheKey{cell(k)}, rows[0].Keys)
 	}
 	require.EqualValues(t, 2, state(t, s, cell(k))[0].N)
 }
@@ -133,15 +133,15 @@ func testDirtyErase(t *testing.T, s Store) {
 	erase(t, s, 1, 100)
 	rows := takeDirty(t, s)
 	require.Len(t, rows, 1)
-	require.ElementsMatch(t, []store.CellKey{edge(1, 1), edge(1, 2)}, rows[0].Keys)
+	require.ElementsMatch(t, []store.CacheKey{edge(1, 1), edge(1, 2)}, rows[0].Keys)
 	for _, v := range state(t, s, edge(1, 1), edge(1, 2), edge(1, 77)) {
-		require.Equal(t, store.CellValue{Epoch: v.Epoch, Version: math.MaxInt64}, v, "no cached like is newer")
+		require.Equal(t, store.CacheValue{Epoch: v.Epoch, Version: math.MaxInt64}, v, "no cached like is newer")
 	}
 	begin(t, s, 3, 2)
 	erase(t, s, 2, 100)
 	rows = takeDirty(t, s)
 	require.Len(t, rows, 1)
-	require.ElementsMatch(t, []store.CellKey{edge(2, 1), edge(3, 1)}, rows[0].Keys)
+	require.ElementsMatch(t, []store.CacheKey{edge(2, 1), edge(3, 1)}, rows[0].Keys)
 	found := state(t, s, edge(2, 1), edge(3, 1), cell(store.Key{Counter: likes.Likes, Item: item(1)}))
 	require.EqualValues(t, math.MaxInt64, found[0].Version)
 	require.EqualValues(t, 1, found[1].N)
@@ -162,7 +162,7 @@ func testDirtyOrder(t *testing.T, s Store) {
 	require.Len(t, rows, n/2)
 	for i, row := range rows {
 		require.Equal(t, ids[i], row.ID)
-		require.Equal(t, []store.CellKey{edge(int64(i)+1, int64(i)%3+1)}, row.Keys)
+		require.Equal(t, []store.CacheKey{edge(int64(i)+1, int64(i)%3+1)}, row.Keys)
 	}
 	for limit, want := range map[int]int{1: 1, n: n, 2 * n: n} {
 		got, oldest, err := s.DirtyRows(t.Context(), limit)
@@ -208,7 +208,7 @@ func testDirtyAge(t *testing.T, s Store) {
 // testStateSnapshot reads a counter and all its edges while writers change them.
 func testStateSnapshot(t *testing.T, s Store) {
 	const users, writers, rounds = 30, 3, 60
-	keys := []store.CellKey{cell(store.Key{Counter: likes.Likes, Item: item(1)})}
+	keys := []store.CacheKey{cell(store.Key{Counter: likes.Likes, Item: item(1)})}
 	for user := int64(1); user <= users; user++ {
 		keys = append(keys, edge(user, 1))
 	}
@@ -217,9 +217,9 @@ func testStateSnapshot(t *testing.T, s Store) {
 	reads := 0
 	parallel(t, writers+1, func(ctx context.Context, i int) error {
 		if i == writers {
-			last := make([]store.CellValue, len(keys))
+			last := make([]store.CacheValue, len(keys))
 			for ; running.Load() > 0; reads++ {
-				out := make([]store.CellValue, len(keys))
+				out := make([]store.CacheValue, len(keys))
 				if err := s.State(ctx, keys, out); err != nil {
 					return err
 				}
@@ -263,7 +263,7 @@ func testState(t *testing.T, s Store) {
 	add(t, s, view(1, 1, 1), view(1, 2, 1))
 	counter, views := cell(store.Key{Counter: likes.Likes, Item: item(1)}), cell(store.Key{Counter: likes.Views, Item: item(1)})
 	epoch := written[0].Version.Epoch
-	require.Equal(t, []store.CellValue{
+	require.Equal(t, []store.CacheValue{
 		{Epoch: epoch, Version: int64(written[0].Clock), N: 1},
 		{Epoch: epoch, Version: written[0].Version.N, N: 1},
 		{Epoch: epoch, Version: int64(written[1].Clock)},

@@ -25,12 +25,12 @@ type dirtyProgram struct {
 
 const programItems = 3
 
-func (p *dirtyProgram) cells() (keys []store.CellKey) {
+func (p *dirtyProgram) cells() (keys []store.CacheKey) {
 	for id := int64(1); id <= programItems; id++ {
 		for _, c := range []likes.Counter{likes.Likes, likes.Saves, likes.Views} {
-			keys = append(keys, store.CellKey{Counter: c, Item: item(id)})
+			keys = append(keys, store.CacheKey{Counter: c, Item: item(id)})
 			for user := int64(1); user <= p.users && c != likes.Views; user++ {
-				keys = append(keys, store.CellKey{Counter: c, Item: item(id), User: likes.UserID(user)})
+				keys = append(keys, store.CacheKey{Counter: c, Item: item(id), User: likes.UserID(user)})
 			}
 		}
 	}
@@ -117,11 +117,11 @@ func testDirtyProgram(t *testing.T, s Store) {
 		} else {
 			require.LessOrEqual(t, p.dirty, int64(0), what)
 		}
-		named := make(map[store.CellKey]bool)
+		named := make(map[store.CacheKey]bool)
 		for _, row := range rows {
 			for _, k := range row.Keys {
 				named[k] = true
-				named[store.CellKey{Counter: k.Counter, Item: k.Item}] = true
+				named[store.CacheKey{Counter: k.Counter, Item: k.Item}] = true
 			}
 		}
 		after := state(t, s, keys...)

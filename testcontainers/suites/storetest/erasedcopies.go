@@ -16,7 +16,7 @@ import (
 
 // Replica is a store that receives rows from another region.
 type Replica interface {
-	store.People
+	store.Users
 	ids.Store
 	Tables() tables.Store
 }
@@ -64,13 +64,13 @@ func RunLateCopies(t *testing.T, s Replica) {
 
 // Cached is a store with a cache in front of it.
 type Cached interface {
-	store.People
+	store.Users
 	store.Ledger
 	store.DirtyLog
 	store.Catalog
 	journal.Store
 	WalkUser(ctx context.Context, user likes.UserID, visit func([]likes.Edge) error) error
-	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	MarkDirty(ctx context.Context, keys []store.CacheKey) error
 	EraseInJournal(ctx context.Context, user likes.UserID) error
 	UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
 	EraseDirty(ctx context.Context, user likes.UserID, evict func([]likes.Edge) error) error
@@ -83,10 +83,10 @@ func RunErasedKeys(t *testing.T, s Cached) {
 	of := func(user likes.UserID, id likes.ItemID) likes.Edge {
 		return likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: id}, User: user}
 	}
-	shares, err := s.Lease(ctx, store.LeaseAsk{Topic: "likes", Partitions: 1, Member: "test", Life: time.Hour})
+	shares, err := s.Lease(ctx, store.LeaseAsk{Topic: "likes", Partitions: 1, Member: "test", TTL: time.Hour})
 	require.NoError(t, err)
 	apply := func(offset int64, edges ...likes.Edge) {
-		w := store.Window{Topic: "likes", Advances: []store.Advance{{Epoch: shares[0].Epoch, From: offset, To: offset + 1}}, Life: time.Hour}
+		w := store.Window{Topic: "likes", Advances: []store.Advance{{Epoch: shares[0].Epoch, From: offset, To: offset + 1}}, TTL: time.Hour}
 		for _, e := range edges {
 			w.Writes = append(w.Writes, store.Write{Edge: e, Clock: likes.ClockAt(time.Now(), 1), LikedAt: time.Now()})
 		}

@@ -20,7 +20,7 @@ func testInstances(t *testing.T, s Store) {
 	var all sync.WaitGroup
 	for i := range asking {
 		all.Go(func() {
-			ids[i], errs[i] = s.LeaseInstance(t.Context(), store.InstanceAsk{Holder: fmt.Sprint("at once ", i), Life: time.Hour, Rest: time.Minute})
+			ids[i], errs[i] = s.LeaseInstance(t.Context(), store.InstanceAsk{Holder: fmt.Sprint("at once ", i), TTL: time.Hour, Rest: time.Minute})
 		})
 	}
 	all.Wait()
@@ -33,7 +33,7 @@ func testInstances(t *testing.T, s Store) {
 		seen[id] = true
 	}
 	lease := func(holder string, life, rest time.Duration) (uint16, error) {
-		return s.LeaseInstance(t.Context(), store.InstanceAsk{Holder: holder, Life: life, Rest: rest})
+		return s.LeaseInstance(t.Context(), store.InstanceAsk{Holder: holder, TTL: life, Rest: rest})
 	}
 	again, err := lease("at once 7", time.Hour, time.Minute)
 	require.NoError(t, err)
@@ -71,7 +71,7 @@ func testInstances(t *testing.T, s Store) {
 	_, err = lease("the next", time.Hour, time.Millisecond)
 	require.ErrorIs(t, err, likes.ErrOverloaded, "it is another's")
 
-	for _, bad := range []store.InstanceAsk{{Life: time.Hour}, {Holder: "x"}, {Holder: "x", Life: time.Hour, Rest: -1}} {
+	for _, bad := range []store.InstanceAsk{{TTL: time.Hour}, {Holder: "x"}, {Holder: "x", TTL: time.Hour, Rest: -1}} {
 		_, err := s.LeaseInstance(t.Context(), bad)
 		require.ErrorIs(t, err, likes.ErrInvalid)
 	}

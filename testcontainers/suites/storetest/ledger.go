@@ -53,15 +53,15 @@ const (
 )
 
 // lease acquires a member's partitions, and must succeed.
-func lease(t testing.TB, s store.Ledger, member string, partitions int, life time.Duration) []store.Share {
+func lease(t testing.TB, s store.Ledger, member string, partitions int, life time.Duration) []store.PartitionLease {
 	t.Helper()
-	shares, err := s.Lease(t.Context(), store.LeaseAsk{Topic: topic, Partitions: partitions, Member: member, Life: life})
+	shares, err := s.Lease(t.Context(), store.LeaseAsk{Topic: topic, Partitions: partitions, Member: member, TTL: life})
 	require.NoError(t, err)
 	return shares
 }
 
 // window builds a window from unsorted writes. The last write of each edge wins.
-func window(s store.Share, to int64, ws ...store.Write) store.Window {
+func window(s store.PartitionLease, to int64, ws ...store.Write) store.Window {
 	newest := make(map[likes.Edge]store.Write)
 	for _, w := range ws {
 		if old, ok := newest[w.Edge]; !ok || old.Clock <= w.Clock {
@@ -73,13 +73,13 @@ func window(s store.Share, to int64, ws ...store.Write) store.Window {
 		ws = append(ws, w)
 	}
 	return store.Window{
-		Topic: topic, Life: life, Writes: sorted(ws),
+		Topic: topic, TTL: life, Writes: sorted(ws),
 		Advances: []store.Advance{{Partition: s.Partition, Epoch: s.Epoch, From: s.Next, To: to}},
 	}
 }
 
 // apply commits a window, which must succeed, and moves the share.
-func apply(t testing.TB, s store.Ledger, share *store.Share, to int64, ws ...store.Write) store.Committed {
+func apply(t testing.TB, s store.Ledger, share *store.PartitionLease, to int64, ws ...store.Write) store.Committed {
 	t.Helper()
 	done, err := s.CommitWindow(t.Context(), window(*share, to, ws...))
 	require.NoError(t, err)
@@ -105,7 +105,7 @@ func testWindow(t *testing.T, s LedgerStore) {
 	require.Positive(t, epoch)
 	require.Equal(t, store.EdgeAt{Count: store.CountRow{Version: likes.CountVersion{Epoch: epoch}}}, none, "nothing is there")
 	share := lease(t, s, "a", 1, life)[0]
-	require.Equal(t, store.Share{Epoch: 1}, share)
+	require.Equal(t, store.PartitionLease{Epoch: 1}, share)
 
 	w := window(share, 3, set(1, 7, 10), set(2, 7, 11), clear(2, 7, 12))
 	w.Adds = []store.Add{view(7, 1, 1), view(7, 2, 1)}
@@ -150,7 +150,7 @@ func testWindow(t *testing.T, s LedgerStore) {
 	all, err := s.Progress(t.Context(), topic)
 	require.NoError(t, err)
 	require.Len(t, all, 1)
-	require.Equal(t, store.Share{Epoch: 1, Next: 6}, all[0].Share)
+	require.Equal(t, store.PartitionLease{Epoch: 1, Next: 6}, all[0].PartitionLease)
 	require.Equal(t, "a", all[0].Member)
 	now, err := s.Now(t.Context())
 	require.NoError(t, err)
@@ -182,7 +182,7 @@ func testWindowOrder(t *testing.T, s LedgerStore) {
 	shares := lease(t, s, "a", 2, life)
 	for name, spoil := range map[string]func(*store.Window){
 		"no partition":    func(w *store.Window) { w.Advances = nil },
-		"no life":         func(w *store.Window) { w.Life = 0 },
+		"no life":         func(w *store.Window) { w.TTL = 0 },
 		"partition twice": func(w *store.Window) { w.Advances = append(w.Advances, w.Advances[0]) },
 		"partitions mixed": func(w *store.Window) {
 			w.Advances[0].Partition = 1
@@ -201,8 +201,8 @@ func testWindowOrder(t *testing.T, s LedgerStore) {
 		require.ErrorIs(t, err, likes.ErrInvalid, name)
 	}
 	for name, ask := range map[string]store.LeaseAsk{
-		"no partitions": {Topic: topic, Member: "a", Life: life}, "no member": {Topic: topic, Partitions: 1, Life: life},
-		"no topic": {Member: "a", Partitions: 1, Life: life}, "no life": {Topic: topic, Member: "a", Partitions: 1},
+		"no partitions": {Topic: topic, Member: "a", TTL: life}, "no member": {Topic: topic, Partitions: 1, TTL: life},
+		"no topic": {Member: "a", Partitions: 1, TTL: life}, "no life": {Topic: topic, Member: "a", Partitions: 1},
 	} {
 		_, err := s.Lease(t.Context(), ask)
 		require.ErrorIs(t, err, likes.ErrInvalid, name)
@@ -251,7 +251,7 @@ func testFenced(t *testing.T, s LedgerStore) {
 	_, err = s.CommitWindow(t.Context(), window(shares[0], 5, clear(1, 1, 3)))
 	require.ErrorIs(t, err, likes.ErrFenced, "it is the same member's, by another lease")
 	require.True(t, edgeAt(t, s, 1, 1).Liked)
-	require.Equal(t, store.Share{Epoch: 3, Next: 4}, again[0])
+	require.Equal(t, store.PartitionLease{Epoch: 3, Next: 4}, again[0])
 	apply(t, s, &again[0], 5, clear(1, 1, 3))
 	require.Zero(t, edgeAt(t, s, 1, 1).Count.N)
 }
@@ -359,7 +359,7 @@ func testRewind(t *testing.T, s LedgerStore) {
 	require.ErrorIs(t, err, likes.ErrFenced)
 	require.Equal(t, after.Version.Epoch, apply(t, s, &other, 1).Epoch, "the other partition's holder goes on, in the new epoch")
 	shares = lease(t, s, "a", 2, life)
-	require.Equal(t, store.Share{Epoch: 3, Next: 2}, shares[0], "a holder finds by the lease that its offset is another one")
+	require.Equal(t, store.PartitionLease{Epoch: 3, Next: 2}, shares[0], "a holder finds by the lease that its offset is another one")
 	done := apply(t, s, &shares[0], 6, set(1, 1, 1), set(2, 1, 1))
 	require.Equal(t, []store.Counted{{Key: likeCount(1), N: 2}}, done.Changed)
 	require.Equal(t, after.Version.Epoch, done.Epoch)
@@ -408,10 +408,10 @@ func testEventsAt(t *testing.T, s LedgerStore) {
 func testTopics(t *testing.T, s LedgerStore) {
 	share := lease(t, s, "a", 1, life)[0]
 	apply(t, s, &share, 5)
-	ask := store.LeaseAsk{Topic: "other", Partitions: 2, Member: "a", Life: life}
+	ask := store.LeaseAsk{Topic: "other", Partitions: 2, Member: "a", TTL: life}
 	shares, err := s.Lease(t.Context(), ask)
 	require.NoError(t, err)
-	require.Equal(t, []store.Share{{Epoch: 1}, {Partition: 1, Epoch: 1}}, shares)
+	require.Equal(t, []store.PartitionLease{{Epoch: 1}, {Partition: 1, Epoch: 1}}, shares)
 	require.NoError(t, s.Leave(t.Context(), "other", "a"))
 	apply(t, s, &share, 6)
 	all, err := s.Progress(t.Context(), "other")

@@ -49,7 +49,7 @@ func testFairLeases(t *testing.T, s LedgerStore) {
 	after, err := s.Progress(t.Context(), topic)
 	require.NoError(t, err)
 	for i := range before {
-		require.Equal(t, before[i].Share, after[i].Share, "nothing moves without a reason")
+		require.Equal(t, before[i].PartitionLease, after[i].PartitionLease, "nothing moves without a reason")
 		require.Equal(t, before[i].Member, after[i].Member)
 		require.False(t, after[i].Until.Before(before[i].Until), "leases are renewed")
 	}
@@ -99,7 +99,7 @@ func testLeaseEpochs(t *testing.T, s LedgerStore) {
 	parallel(t, members, func(ctx context.Context, n int) error {
 		for i := range rounds {
 			member := fmt.Sprintf("%d.%d", n, i/10)
-			shares, err := s.Lease(ctx, store.LeaseAsk{Topic: topic, Partitions: partitions, Member: member, Life: 5 * time.Millisecond})
+			shares, err := s.Lease(ctx, store.LeaseAsk{Topic: topic, Partitions: partitions, Member: member, TTL: 5 * time.Millisecond})
 			if err != nil {
 				return err
 			}

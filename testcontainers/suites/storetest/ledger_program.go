@@ -113,7 +113,7 @@ func number(b bool) int64 {
 }
 
 // windowOf applies records of a share.
-func windowOf(share store.Share, rs []record) store.Window {
+func windowOf(share store.PartitionLease, rs []record) store.Window {
 	var ws []store.Write
 	adds := map[store.Add]bool{}
 	for _, r := range rs {
@@ -239,12 +239,12 @@ func testManyHolders(t *testing.T, s LedgerStore) {
 
 // holdUntilDone is a member that works until all logs are applied.
 func holdUntilDone(ctx context.Context, s store.Ledger, random *rand.Rand, member string, logs [][]record, truth [][]map[store.Key]int64, fenced *sync.Map) error {
-	var shares []store.Share
+	var shares []store.PartitionLease
 	for turn := 0; ; turn++ {
 		if len(shares) == 0 || random.IntN(3) == 0 { // otherwise reuse the old, possibly expired leases
 			var err error
 			life := time.Duration(1+random.IntN(20)) * time.Millisecond
-			if shares, err = s.Lease(ctx, store.LeaseAsk{Topic: topic, Partitions: len(logs), Member: member, Life: life}); err != nil {
+			if shares, err = s.Lease(ctx, store.LeaseAsk{Topic: topic, Partitions: len(logs), Member: member, TTL: life}); err != nil {
 				return err
 			}
 		}
@@ -259,7 +259,7 @@ func holdUntilDone(ctx context.Context, s store.Ledger, random *rand.Rand, membe
 				continue
 			}
 			w := windowOf(*share, log[share.Next:to])
-			w.Life = time.Millisecond
+			w.TTL = time.Millisecond
 			done, err := s.CommitWindow(ctx, w)
 			if errors.Is(err, likes.ErrFenced) {
 				fenced.Store(fmt.Sprint(member, turn, i), true)

@@ -174,7 +174,7 @@ func (p *peopleProgram) step() {
 
 // pending returns the user if its erasure is unfinished on either side.
 func (p *peopleProgram) pending(user likes.UserID) (users []likes.UserID) {
-	for _, s := range []store.People{p.oracle, p.s} {
+	for _, s := range []store.Users{p.oracle, p.s} {
 		e, there, err := s.Erasure(p.t.Context(), user)
 		require.NoError(p.t, err)
 		if there && e.Finished.IsZero() {
@@ -185,7 +185,7 @@ func (p *peopleProgram) pending(user likes.UserID) (users []likes.UserID) {
 }
 
 func (p *peopleProgram) finish(user likes.UserID) {
-	for _, s := range []store.People{p.oracle, p.s} {
+	for _, s := range []store.Users{p.oracle, p.s} {
 		_, err := s.StepErase(p.t.Context(), user, 3)
 		require.NoError(p.t, err)
 	}
@@ -237,7 +237,7 @@ func (p *peopleProgram) compare() {
 		}
 		var sides [2]store.Erasure
 		var rest [2]store.Remains
-		for i, s := range []store.People{p.oracle, p.s} {
+		for i, s := range []store.Users{p.oracle, p.s} {
 			var err error
 			sides[i], _, err = s.Erasure(ctx, user)
 			require.NoError(p.t, err)

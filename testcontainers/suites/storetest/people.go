@@ -13,13 +13,13 @@ import (
 
 // PeopleStore is the interface that [RunPeople] tests.
 type PeopleStore interface {
-	store.People
+	store.Users
 	Commit(ctx context.Context, c store.Commit, out []store.Written) error
 	Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 }
 
-// RunPeople tests a store against [store.People]. open returns one or more instances over the same empty data, which
+// RunPeople tests a store against [store.Users]. open returns one or more instances over the same empty data, which
 // live until the end of the test they are given. If the store is also an auditor, each test ends with a drift check.
 func RunPeople(t *testing.T, open func(testing.TB) []PeopleStore) {
 	tests := []struct {
@@ -53,7 +53,7 @@ func RunPeople(t *testing.T, open func(testing.TB) []PeopleStore) {
 
 // erase steps until the user's erasure is finished; that takes fewer steps than
 // any test has rows.
-func erase(t testing.TB, s store.People, user likes.UserID, limit int) store.Erasure {
+func erase(t testing.TB, s store.Users, user likes.UserID, limit int) store.Erasure {
 	t.Helper()
 	for range 1000 {
 		e, err := s.StepErase(t.Context(), user, limit)
@@ -66,7 +66,7 @@ func erase(t testing.TB, s store.People, user likes.UserID, limit int) store.Era
 	return store.Erasure{}
 }
 
-func begin(t testing.TB, s store.People, into likes.UserID, users ...likes.UserID) {
+func begin(t testing.TB, s store.Users, into likes.UserID, users ...likes.UserID) {
 	t.Helper()
 	require.NoError(t, s.BeginErase(t.Context(), users, into))
 }
@@ -107,7 +107,7 @@ func registersOf(t testing.TB, s PeopleStore, user likes.UserID, n int64) []like
 }
 
 // requireGone checks that no row refers to the user.
-func requireGone(t testing.TB, s store.People, user likes.UserID) {
+func requireGone(t testing.TB, s store.Users, user likes.UserID) {
 	t.Helper()
 	rest, err := s.Remains(t.Context(), user)
 	require.NoError(t, err)

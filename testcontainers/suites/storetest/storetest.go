@@ -33,10 +33,10 @@ type Store interface {
 	store.ItemTypes
 	store.Catalog
 	store.Owner
-	store.People
+	store.Users
 	store.Merges
 	store.WriteProber
-	store.Turns
+	store.JobLocks
 	store.Instances
 	store.Sampler
 	store.DirtyLog

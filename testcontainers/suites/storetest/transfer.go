@@ -18,7 +18,7 @@ type Transferring interface {
 	store.Edges
 	store.Tallies
 	store.Catalog
-	store.People
+	store.Users
 }
 
 // RunTransfer checks [store.Transfer] on an empty store.

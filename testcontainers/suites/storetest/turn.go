@@ -15,7 +15,7 @@ func testTurns(t *testing.T, s Store) {
 	done := make(chan error)
 	for range 16 {
 		go func() {
-			ok, err := s.Turn(t.Context(), "a", time.Hour)
+			ok, err := s.LockRound(t.Context(), "a", time.Hour)
 			if ok {
 				mine.Add(1)
 			}
@@ -26,11 +26,11 @@ func testTurns(t *testing.T, s Store) {
 		require.NoError(t, <-done)
 	}
 	require.EqualValues(t, 1, mine.Load(), "callers whose turn it was")
-	ok, err := s.Turn(t.Context(), "b", time.Hour)
+	ok, err := s.LockRound(t.Context(), "b", time.Hour)
 	require.NoError(t, err)
 	require.True(t, ok, "another turn is another one's")
 	require.Eventually(t, func() bool {
-		ok, err := s.Turn(t.Context(), "a", 10*time.Millisecond)
+		ok, err := s.LockRound(t.Context(), "a", 10*time.Millisecond)
 		require.NoError(t, err)
 		return ok
 	}, time.Minute, time.Millisecond, "a turn comes back")

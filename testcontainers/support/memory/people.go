@@ -16,14 +16,14 @@ type erasure struct {
 	user likes.UserID
 }
 
-var _ store.People = (*Service)(nil)
+var _ store.Users = (*Service)(nil)
 
-// HashUser implements [store.People]. A zero key suffices, since nothing is persisted.
+// HashUser implements [store.Users]. A zero key suffices, since nothing is persisted.
 func (s *Service) HashUser(user likes.UserID) store.UserHash {
 	return store.UserHashKey{}.Hash(user)
 }
 
-// BeginErase implements [store.People].
+// BeginErase implements [store.Users].
 func (s *Service) BeginErase(_ context.Context, users []likes.UserID, into likes.UserID) error {
 	if err := store.CheckErase(users, into); err != nil {
 		return err
@@ -71,7 +71,7 @@ func (s *Service) anyErased(users []likes.UserID) error {
 	return nil
 }
 
-// StepErase implements [store.People]. It handles all of the user's items, blocks and follows in the last step.
+// StepErase implements [store.Users]. It handles all of the user's items, blocks and follows in the last step.
 func (s *Service) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -129,7 +129,7 @@ func (s *Service) edgesOf(user likes.UserID) (of []likes.Edge) {
 	return of
 }
 
-// Erasure implements [store.People].
+// Erasure implements [store.Users].
 func (s *Service) Erasure(_ context.Context, user likes.UserID) (store.Erasure, bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,7 +139,7 @@ func (s *Service) Erasure(_ context.Context, user likes.UserID) (store.Erasure, 
 	return store.Erasure{}, false, nil
 }
 
-// Unfinished implements [store.People].
+// Unfinished implements [store.Users].
 func (s *Service) Unfinished(_ context.Context, limit int) ([]likes.UserID, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return nil, err
@@ -160,7 +160,7 @@ func (s *Service) Unfinished(_ context.Context, limit int) ([]likes.UserID, erro
 	return users, nil
 }
 
-// Remains implements [store.People].
+// Remains implements [store.Users].
 func (s *Service) Remains(_ context.Context, user likes.UserID) (rest store.Remains, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,51 +11,51 @@ import (
 )
 
 var (
-	_ store.Cells   = Cells{}
-	_ store.Recents = Recents{}
+	_ store.SharedCache = SharedCache{}
+	_ store.Recents     = Recents{}
 )
 
 // Master is a simulated Redis master: its replication id and its data.
 type Master struct {
-	ID             int
-	Cells, Recents map[store.CellKey]*Cell
-	Beats          map[[2]int]store.Beat // by database and partition
-	Sets           map[likes.UserID]SetEntry
-	Log            *ChangeLog // nil until it is read
-	promoted       time.Time
+	ID               int
+	Entries, Recents map[store.CacheKey]*CacheEntry
+	Heartbeats       map[[2]int]store.Heartbeat // by database and partition
+	Sets             map[likes.UserID]SetEntry
+	Log              *ChangeLog // nil until it is read
+	promoted         time.Time
 }
 
-// Cell is a key: value and marks have one expiry, and each carries the replication id under
+// CacheEntry is a key: value and marks have one expiry, and each carries the replication id under
 // which it was written.
-type Cell struct {
-	Value *store.CellValue
-	ID    int
-	Marks map[store.MarkID]int
-	Until time.Time // zero: never
+type CacheEntry struct {
+	Value  *store.CacheValue
+	ID     int
+	Leases map[store.LeaseID]int
+	Until  time.Time // zero: never
 }
 
 // NewMaster returns an empty master.
 func NewMaster() *Master {
-	return &Master{Cells: map[store.CellKey]*Cell{}, Recents: map[store.CellKey]*Cell{}, Beats: map[[2]int]store.Beat{}, Sets: map[likes.UserID]SetEntry{}}
+	return &Master{Entries: map[store.CacheKey]*CacheEntry{}, Recents: map[store.CacheKey]*CacheEntry{}, Heartbeats: map[[2]int]store.Heartbeat{}, Sets: map[likes.UserID]SetEntry{}}
 }
 
 // Clone returns a copy, as a replica has one.
 func (r *Master) Clone() *Master {
-	return &Master{ID: r.ID, Cells: cloneCells(r.Cells), Recents: cloneCells(r.Recents), Beats: maps.Clone(r.Beats), Sets: maps.Clone(r.Sets)}
+	return &Master{ID: r.ID, Entries: cloneEntries(r.Entries), Recents: cloneEntries(r.Recents), Heartbeats: maps.Clone(r.Heartbeats), Sets: maps.Clone(r.Sets)}
 }
 
-func cloneCells(from map[store.CellKey]*Cell) map[store.CellKey]*Cell {
-	to := make(map[store.CellKey]*Cell, len(from))
+func cloneEntries(from map[store.CacheKey]*CacheEntry) map[store.CacheKey]*CacheEntry {
+	to := make(map[store.CacheKey]*CacheEntry, len(from))
 	for k, v := range from {
 		v := *v
-		v.Marks = maps.Clone(v.Marks)
+		v.Leases = maps.Clone(v.Leases)
 		to[k] = &v
 	}
 	return to
 }
 
 // Evict drops one of the cells.
-func Evict(of map[store.CellKey]*Cell, draw func(n int) int) {
+func Evict(of map[store.CacheKey]*CacheEntry, draw func(n int) int) {
 	if keys := slices.SortedFunc(maps.Keys(of), likes.Edge.Compare); len(keys) > 0 {
 		delete(of, keys[draw(len(keys))])
 	}
@@ -72,8 +72,8 @@ type Without struct {
 	Confirm  bool // trust a put whose request failed
 }
 
-// Cells simulates the [store.Cells] of pkg/store/redis.
-type Cells struct{ *Node }
+// SharedCache simulates the [store.SharedCache] of pkg/store/redis.
+type SharedCache struct{ *Node }
 
 // Recents simulates [store.Recents].
 type Recents struct{ *Node }
@@ -90,11 +90,11 @@ func (k *Node) ttl() time.Duration {
 
 // At returns the key's cell in one of a master's maps, without what has expired or was
 // written under another replication id.
-func (w *World) At(q *Master, in map[store.CellKey]*Cell, key store.CellKey) *Cell {
+func (w *World) At(q *Master, in map[store.CacheKey]*CacheEntry, key store.CacheKey) *CacheEntry {
 	now := time.Now()
 	x := in[key]
 	if x == nil || !x.Until.IsZero() && !now.Before(x.Until) {
-		x = &Cell{Marks: map[store.MarkID]int{}}
+		x = &CacheEntry{Leases: map[store.LeaseID]int{}}
 		in[key] = x
 	}
 	if w.Without.History {
@@ -103,16 +103,16 @@ func (w *World) At(q *Master, in map[store.CellKey]*Cell, key store.CellKey) *Ce
 	if x.Value != nil && x.ID != q.ID {
 		x.Value = nil
 	}
-	for m, of := range x.Marks {
+	for m, of := range x.Leases {
 		if of != q.ID {
-			delete(x.Marks, m)
+			delete(x.Leases, m)
 		}
 	}
 	return x
 }
 
 // each runs a request for each node of the cache: half of the keys may fail alone.
-func (k *Node) each(kind string, keys []store.CellKey, failed func(i int, err error), do func(q *Master, i int)) {
+func (k *Node) each(kind string, keys []store.CacheKey, failed func(i int, err error), do func(q *Master, i int)) {
 	for half := range 2 {
 		var of []int
 		for i, key := range keys {
@@ -142,20 +142,20 @@ func (k *Node) each(kind string, keys []store.CellKey, failed func(i int, err er
 	}
 }
 
-func ofCells(q *Master) map[store.CellKey]*Cell   { return q.Cells }
-func ofRecents(q *Master) map[store.CellKey]*Cell { return q.Recents }
+func ofCells(q *Master) map[store.CacheKey]*CacheEntry   { return q.Entries }
+func ofRecents(q *Master) map[store.CacheKey]*CacheEntry { return q.Recents }
 
-func (k *Node) get(keys []store.CellKey, out []store.Cell, in func(*Master) map[store.CellKey]*Cell) {
-	got := make([]store.Cell, len(keys))
-	k.each("get", keys, func(i int, err error) { got[i] = store.Cell{Err: err} }, func(q *Master, i int) {
+func (k *Node) get(keys []store.CacheKey, out []store.CacheEntry, in func(*Master) map[store.CacheKey]*CacheEntry) {
+	got := make([]store.CacheEntry, len(keys))
+	k.each("get", keys, func(i int, err error) { got[i] = store.CacheEntry{Err: err} }, func(q *Master, i int) {
 		if x := k.world.At(q, in(q), keys[i]); x.Value != nil {
-			got[i] = store.Cell{CellValue: *x.Value, Present: true, Marked: len(x.Marks) > 0}
+			got[i] = store.CacheEntry{CacheValue: *x.Value, Present: true, Leased: len(x.Leases) > 0}
 		}
 	})
 	copy(out, got)
 }
 
-func (k *Node) drop(keys []store.CellKey, out []error, in func(*Master) map[store.CellKey]*Cell) {
+func (k *Node) drop(keys []store.CacheKey, out []error, in func(*Master) map[store.CacheKey]*CacheEntry) {
 	keys = slices.Clone(keys)
 	k.each("evict", keys, answers(out), func(q *Master, i int) { delete(in(q), keys[i]) })
 }
@@ -164,39 +164,39 @@ func answers(out []error) func(int, error) { return func(i int, err error) { out
 
 func nothing(int, error) {}
 
-// Get implements [store.Cells].
-func (c Cells) Get(_ context.Context, keys []store.CellKey, out []store.Cell) {
+// Get implements [store.SharedCache].
+func (c SharedCache) Get(_ context.Context, keys []store.CacheKey, out []store.CacheEntry) {
 	c.get(keys, out, ofCells)
 }
 
-// Mark implements [store.Cells].
-func (c Cells) Mark(_ context.Context, id store.MarkID, keys []store.CellKey, out []error) {
+// TakeLeases implements [store.SharedCache].
+func (c SharedCache) TakeLeases(_ context.Context, id store.LeaseID, keys []store.CacheKey, out []error) {
 	keys = slices.Clone(keys) // it may be performed later
 	failed := answers(out)
 	if c.world.Without.SureMark {
 		failed = nothing
 	}
 	c.each("mark", keys, failed, func(q *Master, i int) {
-		x := c.world.At(q, q.Cells, keys[i])
-		x.Marks[id] = q.ID
+		x := c.world.At(q, q.Entries, keys[i])
+		x.Leases[id] = q.ID
 		if x.Until.IsZero() {
 			x.Until = time.Now().Add(20 * time.Second)
 		}
 	})
 }
 
-// Put implements [store.Cells].
-func (c Cells) Put(_ context.Context, id store.MarkID, keys []store.CellKey, values []store.CellValue, out []error) {
+// Put implements [store.SharedCache].
+func (c SharedCache) Put(_ context.Context, id store.LeaseID, keys []store.CacheKey, values []store.CacheValue, out []error) {
 	keys, values = slices.Clone(keys), slices.Clone(values) // it may be performed later
 	w, failed := c.world, answers(out)
 	if w.Without.Confirm {
 		failed = nothing
 	}
-	none := store.MarkID{}
+	none := store.LeaseID{}
 	c.each("put", keys, failed, func(q *Master, i int) {
-		x := w.At(q, q.Cells, keys[i])
-		_, had := x.Marks[id]
-		delete(x.Marks, id)
+		x := w.At(q, q.Entries, keys[i])
+		_, had := x.Leases[id]
+		delete(x.Leases, id)
 		v := values[i]
 		w.Say("%s puts %v of %v, mark %v, over %v", c.Name, v, keys[i], had, x.Value)
 		switch {
@@ -207,21 +207,23 @@ func (c Cells) Put(_ context.Context, id store.MarkID, keys []store.CellKey, val
 		case had, w.Without.OwnMark && id != none, w.Without.Mark && id == none:
 			x.Value, x.ID, x.Until = &v, q.ID, time.Now().Add(c.ttl())
 		case !w.Without.OwnMark:
-			delete(q.Cells, keys[i])
+			delete(q.Entries, keys[i])
 		}
 	})
 }
 
-// Drop implements [store.Cells].
-func (c Cells) Drop(_ context.Context, keys []store.CellKey, out []error) { c.drop(keys, out, ofCells) }
+// Drop implements [store.SharedCache].
+func (c SharedCache) Drop(_ context.Context, keys []store.CacheKey, out []error) {
+	c.drop(keys, out, ofCells)
+}
 
 // Get implements [store.Recents].
-func (c Recents) Get(_ context.Context, keys []store.CellKey, out []store.Cell) {
+func (c Recents) Get(_ context.Context, keys []store.CacheKey, out []store.CacheEntry) {
 	c.get(keys, out, ofRecents)
 }
 
 // Note implements [store.Recents].
-func (c Recents) Note(_ context.Context, keys []store.CellKey, values []store.CellValue, out []error) {
+func (c Recents) Note(_ context.Context, keys []store.CacheKey, values []store.CacheValue, out []error) {
 	keys, values = slices.Clone(keys), slices.Clone(values)
 	c.each("note", keys, answers(out), func(q *Master, i int) {
 		x := c.world.At(q, q.Recents, keys[i])
@@ -232,6 +234,6 @@ func (c Recents) Note(_ context.Context, keys []store.CellKey, values []store.Ce
 }
 
 // Drop implements [store.Recents].
-func (c Recents) Drop(_ context.Context, keys []store.CellKey, out []error) {
+func (c Recents) Drop(_ context.Context, keys []store.CacheKey, out []error) {
 	c.drop(keys, out, ofRecents)
 }

@@ -15,9 +15,9 @@ type ChangeLog struct {
 	announcements [][]store.Key
 }
 
-// Watched is [Cells] with a log of changed counts. The log is so short that readers often miss a part.
+// Watched is [SharedCache] with a log of changed counts. The log is so short that readers often miss a part.
 type Watched struct {
-	Cells
+	SharedCache
 	// NoConfirm reports a failed announcement as done. NoGaps hides gaps. NoWait trusts the log right after a failover.
 	NoConfirm, NoGaps, NoWait bool
 	// NoFallback lets a full log drop the changes that have values.

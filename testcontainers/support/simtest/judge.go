@@ -13,13 +13,13 @@ import (
 // State is the value of a count or an edge from a given time on.
 type State struct {
 	At time.Time
-	store.CellValue
+	store.CacheValue
 }
 
 // Within returns the states that held at any time in an interval. The initial state is the zero value.
-func Within(h []State, from, to time.Time) []store.CellValue {
-	var all []store.CellValue
-	var last store.CellValue
+func Within(h []State, from, to time.Time) []store.CacheValue {
+	var all []store.CacheValue
+	var last store.CacheValue
 	for _, s := range h {
 		if s.At.After(to) {
 			break
@@ -28,9 +28,9 @@ func Within(h []State, from, to time.Time) []store.CellValue {
 			all = append(all, last)
 		}
 		if s.At.After(from) {
-			all = append(all, s.CellValue)
+			all = append(all, s.CacheValue)
 		}
-		last = s.CellValue
+		last = s.CacheValue
 	}
 	if len(all) == 0 {
 		all = append(all, last)
@@ -51,7 +51,7 @@ type DirtyRow struct {
 }
 
 // Next returns a row that begins now, which is not in the log yet.
-func (d *DirtyRows) Next(keys ...store.CellKey) DirtyRow {
+func (d *DirtyRows) Next(keys ...store.CacheKey) DirtyRow {
 	d.last++
 	return DirtyRow{store.Dirty{ID: d.last, Keys: keys}, time.Now()}
 }

@@ -120,18 +120,18 @@ func (k *Node) Ask(kind string, do func(q *Master)) error {
 		late := k.Between(kind, 0, 3*time.Second)
 		time.AfterFunc(late, func() { _ = k.perform(true, do) })
 		<-time.After(cacheTimeout)
-		return Away("the cache")
+		return Down("the cache")
 	}
 	if err := k.perform(false, do); err != nil {
 		return err
 	}
 	k.Pause(kind)
 	if k.Dead.Load() {
-		return Away("the cache")
+		return Down("the cache")
 	}
 	if k.world.On("lost") && k.Chance(kind, .06) {
 		<-time.After(cacheTimeout)
-		return Away("the cache")
+		return Down("the cache")
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func (k *Node) reachNode(key int64) error {
 	k.world.Mu.Lock()
 	defer k.world.Mu.Unlock()
 	if key%int64(k.world.CacheNodes) == 1 && time.Now().Before(k.NodeCut) {
-		return NodeAway("the key's node")
+		return NodeDown("the key's node")
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func (k *Node) perform(sent bool, do func(q *Master)) error {
 	defer w.Mu.Unlock()
 	now := time.Now()
 	if !sent && (k.Dead.Load() || now.Before(k.Cut)) {
-		return Away("the cache")
+		return Down("the cache")
 	}
 	if k.mine != w.Redis && !now.Before(k.swap) {
 		k.mine = w.Redis

@@ -14,7 +14,7 @@ import (
 
 var (
 	_ spool.Queue     = (*Spool)(nil)
-	_ breaker.Breaker = (*Guard)(nil)
+	_ breaker.Breaker = (*Breaker)(nil)
 )
 
 // Spool simulates one machine's spool, which survives process restarts. The zero value is empty.
@@ -48,7 +48,7 @@ func (s *Spool) Append(_ context.Context, ms []likes.Mutation) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.gone(k) {
-		return Away("the process")
+		return Down("the process")
 	}
 	s.all = append(s.all, ms...)
 	k.world.Say("%s spools %d operations", k.Name, len(ms))
@@ -67,7 +67,7 @@ func (s *Spool) Drain(ctx context.Context, limit int, apply spool.ApplyFunc) (in
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.gone(k) { // applied, and the next process will do so again
-		return 0, Away("the process")
+		return 0, Down("the process")
 	}
 	s.all = s.all[len(ms):]
 	return len(ms), nil
@@ -99,24 +99,24 @@ func (s *Spool) Len() int {
 	return len(s.all)
 }
 
-// Guard simulates a circuit breaker with a timeout.
-type Guard struct {
+// Breaker simulates a circuit breaker with a timeout.
+type Breaker struct {
 	Limit time.Duration
 	mu    sync.Mutex
 	until time.Time
 }
 
 // Up implements [breaker.Breaker].
-func (g *Guard) Up() bool {
+func (g *Breaker) Up() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return !time.Now().Before(g.until)
 }
 
 // Do implements [breaker.Breaker].
-func (g *Guard) Do(ctx context.Context, step func(context.Context) error) error {
+func (g *Breaker) Do(ctx context.Context, step func(context.Context) error) error {
 	if !g.Up() {
-		return Away("the backend")
+		return Down("the backend")
 	}
 	ctx, cancel := context.WithTimeout(ctx, g.Limit)
 	defer cancel()

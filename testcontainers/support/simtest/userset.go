@@ -22,7 +22,7 @@ func UserEdges(edges map[likes.Edge]likes.Register, user likes.UserID, limit int
 // SetEntry is a user's set or its lease, with the replication id under which it was written.
 type SetEntry struct {
 	data  string
-	lease store.MarkID
+	lease store.LeaseID
 	id    int
 	until time.Time
 }
@@ -52,12 +52,12 @@ func (c Sets) GetSets(_ context.Context, users []likes.UserID, out []store.Cache
 }
 
 // LeaseSet implements [store.SetCache].
-func (c Sets) LeaseSet(_ context.Context, user likes.UserID, lease store.MarkID) error {
+func (c Sets) LeaseSet(_ context.Context, user likes.UserID, lease store.LeaseID) error {
 	return c.askNode("mark", int64(user), func(q *Master) { q.Sets[user] = SetEntry{lease: lease, id: q.ID, until: time.Now().Add(long)} })
 }
 
 // PutSet implements [store.SetCache].
-func (c Sets) PutSet(_ context.Context, user likes.UserID, lease store.MarkID, data string) error {
+func (c Sets) PutSet(_ context.Context, user likes.UserID, lease store.LeaseID, data string) error {
 	return c.askNode("put", int64(user), func(q *Master) {
 		if q.set(user).lease == lease || c.NoLease {
 			q.Sets[user] = SetEntry{data: data, id: q.ID, until: time.Now().Add(c.ttl())}
@@ -87,7 +87,7 @@ func (c Sets) DropSets(_ context.Context, users []likes.UserID, out []error) {
 // change is a request that, with the fault "refuse", may fail although the cache's other nodes work.
 func (c Sets) change(do func(*Master)) error {
 	if c.world.On("refuse") && c.Chance("drop", .3) {
-		return Away("the set's node")
+		return Down("the set's node")
 	}
 	return c.Ask("drop", do)
 }
@@ -96,7 +96,7 @@ func (c Sets) change(do func(*Master)) error {
 type NotedSets struct{ Sets }
 
 // TakeSets implements usersets.Editor.
-func (c NotedSets) TakeSets(_ context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet) {
+func (c NotedSets) TakeSets(_ context.Context, users []likes.UserID, lease store.LeaseID, out []store.CachedSet) {
 	for i, user := range users {
 		var old SetEntry
 		out[i].Err = c.askNode("mark", int64(user), func(q *Master) {
@@ -111,7 +111,7 @@ func (c NotedSets) TakeSets(_ context.Context, users []likes.UserID, lease store
 func (e SetEntry) lasting() bool { return e.data != "" && time.Until(e.until) > short }
 
 // PutSets implements usersets.Editor.
-func (c NotedSets) PutSets(ctx context.Context, users []likes.UserID, lease store.MarkID, data []string, out []error) {
+func (c NotedSets) PutSets(ctx context.Context, users []likes.UserID, lease store.LeaseID, data []string, out []error) {
 	for i, user := range users {
 		out[i] = c.PutSet(ctx, user, lease, data[i])
 	}

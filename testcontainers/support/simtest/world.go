@@ -116,14 +116,14 @@ func (w *World) String() string {
 	return fmt.Sprintf("seed %d, faults %s: %v", w.Seed, w.Faults, slices.Sorted(maps.Keys(w.Bad)))
 }
 
-// Away is the error of a backend that is out of reach.
-func Away(what string) error { return likes.Errorf(likes.ErrUnavailable, "%s is down", what) }
+// Down is the error of a backend that is out of reach.
+func Down(what string) error { return likes.Errorf(likes.ErrUnavailable, "%s is down", what) }
 
-// errOneNode opens no [Guard].
+// errOneNode opens no [Breaker].
 var errOneNode = errors.New("one node has failed")
 
-// NodeAway is like Away for one node of a backend.
-func NodeAway(what string) error {
+// NodeDown is like Away for one node of a backend.
+func NodeDown(what string) error {
 	return likes.Errorf(likes.ErrUnavailable, "%s is down: %w", what, errOneNode)
 }
 

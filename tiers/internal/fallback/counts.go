@@ -37,7 +37,7 @@ type CountSources struct {
 	// Strained reports whether the caches are distrusted or refilling.
 	Strained func() bool
 	// Current reports whether a value is of its database's epoch.
-	Current func(database int, v store.CellValue) bool
+	Current func(database int, v store.CacheValue) bool
 	// Now returns the latest that the service's time can be. A count is stale if it is older than Staleness.
 	Now       func() time.Time
 	Staleness time.Duration
@@ -163,10 +163,10 @@ func (c *Counts) recall(database int, keys []store.Key, out []localcache.Count) 
 	oldest := c.sources.Now().Add(-maxDegradedAge).UnixMicro()
 	for i, k := range keys {
 		v, known := c.sources.Memory.Last(k)
-		if !known || v.AsOf < oldest || !c.sources.Current(database, v.CellValue) {
+		if !known || v.AsOf < oldest || !c.sources.Current(database, v.CacheValue) {
 			return false
 		}
-		out[i] = localcache.Count{CellValue: v.CellValue, AsOf: v.AsOf}
+		out[i] = localcache.Count{CacheValue: v.CacheValue, AsOf: v.AsOf}
 	}
 	return true
 }
@@ -191,7 +191,7 @@ func (c *Counts) withoutDatabase(ctx context.Context, database int, keys []store
 			answers[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is down: %w", k.Item, cause)
 			continue
 		}
-		answers[i].Value = localcache.Count{CellValue: best.count.CellValue, AsOf: best.count.AsOf, Stale: true}
+		answers[i].Value = localcache.Count{CacheValue: best.count.CacheValue, AsOf: best.count.AsOf, Stale: true}
 	}
 	return answers
 }
@@ -204,7 +204,7 @@ type newest struct {
 
 // offer takes a value if it is newer, and reports whether it was.
 func (n *newest) offer(v localcache.Count) bool {
-	if n.known && !n.count.Before(v.CellValue) {
+	if n.known && !n.count.Before(v.CacheValue) {
 		return false
 	}
 	*n = newest{v, true}

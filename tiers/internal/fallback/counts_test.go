@@ -27,7 +27,7 @@ const stored = 9
 var post = store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}
 
 func value(n int64) localcache.Count {
-	return localcache.Count{CellValue: store.CellValue{Epoch: 1, Version: n, N: n}}
+	return localcache.Count{CacheValue: store.CacheValue{Epoch: 1, Version: n, N: n}}
 }
 
 func holding(n int64) map[store.Key]localcache.Count {
@@ -68,7 +68,7 @@ func (o outage) fetch(t *testing.T) (_ fallback.Answer, degraded int) {
 		LastCached: func(context.Context, []store.Key) map[store.Key]localcache.Count { return holding(o.cache) },
 		Replicated: func(context.Context, int, []store.Key) map[store.Key]localcache.Count { return holding(o.replica) },
 		Strained:   func() bool { return true },
-		Current:    func(int, store.CellValue) bool { return !o.oldEpoch },
+		Current:    func(int, store.CacheValue) bool { return !o.oldEpoch },
 		Degraded:   func(n int) { degraded += n },
 		Now:        time.Now, Staleness: 3 * time.Second, Timeout: 2 * time.Second,
 	})

@@ -71,15 +71,15 @@ func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk
 	opened.Go(ctx, "instance id's renewal", func(ctx context.Context) { n.keep(ctx, err) })
 }
 
-// life returns the TTL for the next lease.
-func (n *leaseholder) life() time.Duration {
+// ttl returns the TTL for the next lease.
+func (n *leaseholder) ttl() time.Duration {
 	return min(max(time.Since(n.born), minLeaseTTL), maxLeaseTTL)
 }
 
 // lease acquires an instance id, or renews the lease on the current id.
 func (n *leaseholder) lease(ctx context.Context) error {
-	asked, life := time.Now(), n.life()
-	id, err := n.ids.LeaseInstance(ctx, store.InstanceAsk{Holder: n.holder, Life: life, Rest: reuseDelay})
+	asked, life := time.Now(), n.ttl()
+	id, err := n.ids.LeaseInstance(ctx, store.InstanceAsk{Holder: n.holder, TTL: life, Rest: reuseDelay})
 	if err == nil {
 		n.clock.Hold(id, asked.Add(life-life/driftDivisor))
 	}

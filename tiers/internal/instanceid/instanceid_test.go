@@ -34,7 +34,7 @@ func (r *register) LeaseInstance(_ context.Context, ask store.InstanceAsk) (uint
 	if r.away {
 		return 0, likes.Errorf(likes.ErrUnavailable, "the database is away")
 	}
-	r.lives = append(r.lives, ask.Life)
+	r.lives = append(r.lives, ask.TTL)
 	free := -1
 	for id := range r.holder {
 		if r.holder[id] == ask.Holder {
@@ -45,7 +45,7 @@ func (r *register) LeaseInstance(_ context.Context, ask store.InstanceAsk) (uint
 			free = id
 		}
 	}
-	r.holder[free], r.until[free] = ask.Holder, time.Now().Add(ask.Life)
+	r.holder[free], r.until[free] = ask.Holder, time.Now().Add(ask.TTL)
 	return uint16(free), nil //nolint:gosec // of 512
 }
 

@@ -17,8 +17,8 @@ import (
 type Editor interface {
 	store.SetCache
 	// TakeSets is like LeaseSet, and returns the entries that the lease has replaced.
-	TakeSets(ctx context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet)
-	PutSets(ctx context.Context, users []likes.UserID, lease store.MarkID, data []string, out []error)
+	TakeSets(ctx context.Context, users []likes.UserID, lease store.LeaseID, out []store.CachedSet)
+	PutSets(ctx context.Context, users []likes.UserID, lease store.LeaseID, data []string, out []error)
 	// NoteInSets appends to each entry's data, or else removes the entry or lease.
 	NoteInSets(ctx context.Context, users []likes.UserID, notes []string, out []error)
 }
@@ -26,13 +26,13 @@ type Editor interface {
 // evicting makes an Editor of any cache.
 type evicting struct{ store.SetCache }
 
-func (c evicting) TakeSets(ctx context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet) {
+func (c evicting) TakeSets(ctx context.Context, users []likes.UserID, lease store.LeaseID, out []store.CachedSet) {
 	for i, user := range users {
 		out[i].Err = c.LeaseSet(ctx, user, lease)
 	}
 }
 
-func (c evicting) PutSets(ctx context.Context, users []likes.UserID, lease store.MarkID, data []string, out []error) {
+func (c evicting) PutSets(ctx context.Context, users []likes.UserID, lease store.LeaseID, data []string, out []error) {
 	for i, user := range users {
 		out[i] = c.PutSet(ctx, user, lease, data[i])
 	}
@@ -48,7 +48,7 @@ type wanted struct {
 	partial    *Partial // nil for a whole set
 }
 
-func newLease() (lease store.MarkID) {
+func newLease() (lease store.LeaseID) {
 	_, _ = rand.Read(lease[:]) // never fails
 	return lease
 }

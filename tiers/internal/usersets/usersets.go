@@ -57,12 +57,12 @@ func (g Generation) With(n int64) Generation {
 
 // Cache reads, fills and evicts user sets in the shared cache. It is safe for concurrent use. A nil Cache has no sets.
 type Cache struct {
-	shared Editor
-	guard  breaker.Breaker
-	source Source
-	loads  *coalesce.Reader[wanted, Set]
-	turns  *fallback.Queue[wanted, Set]
-	gets   *coalesce.Reader[likes.UserID, store.CachedSet]
+	shared  Editor
+	breaker breaker.Breaker
+	source  Source
+	loads   *coalesce.Reader[wanted, Set]
+	turns   *fallback.Queue[wanted, Set]
+	gets    *coalesce.Reader[likes.UserID, store.CachedSet]
 	// loading is the semaphore of loads. A coalesce.Reader alone starts more reads when the others are slow.
 	loading chan struct{}
 	backoff backoff
@@ -70,7 +70,7 @@ type Cache struct {
 }
 
 // New returns a Cache, or nil if shared is nil. The source may be zero if the caller reads no sets.
-func New(shared store.SetCache, guard breaker.Breaker, source Source) *Cache {
+func New(shared store.SetCache, circuit breaker.Breaker, source Source) *Cache {
 	if shared == nil {
 		return nil
 	}
@@ -78,7 +78,7 @@ func New(shared store.SetCache, guard breaker.Breaker, source Source) *Cache {
 	if !ok {
 		editor = evicting{shared}
 	}
-	c := &Cache{shared: editor, guard: breaker.OrTrusted(guard), source: source, loading: make(chan struct{}, maxLoads), backoff: newBackoff()}
+	c := &Cache{shared: editor, breaker: breaker.OrTrusted(circuit), source: source, loading: make(chan struct{}, maxLoads), backoff: newBackoff()}
 	c.markers = newMarkerQueue()
 	c.loads = coalesce.New(maxLoads, loadBatch, c.loadIfFree)
 	c.turns = fallback.NewQueue(fallback.Limits{MaxKeys: loadBatch, PerKey: 2 * time.Millisecond, Timeout: 2 * readTimeout}, c.load)
@@ -128,7 +128,7 @@ type Partial struct {
 // items for which [Set.Answers] is false. Get returns "" if the user has too many edges, or if a backend fails or is busy.
 // A marker may lack recent notes; see [knownMarkers].
 func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items []likes.Item) (set Set, read bool) {
-	if c == nil || terms.Generation == 0 || !c.guard.Up() {
+	if c == nil || terms.Generation == 0 || !c.breaker.Up() {
 		return "", false
 	}
 	set = c.markers.known.get(user)
@@ -173,7 +173,7 @@ func (c *Cache) get(ctx context.Context, user likes.UserID, terms Terms, items [
 
 func (c *Cache) cached(ctx context.Context, user likes.UserID) (set Set, reached bool) {
 	var got [1]store.CachedSet
-	if c == nil || !c.guard.Up() || c.gets.Read(ctx, []likes.UserID{user}, got[:]) != nil || got[0].Err != nil {
+	if c == nil || !c.breaker.Up() || c.gets.Read(ctx, []likes.UserID{user}, got[:]) != nil || got[0].Err != nil {
 		return "", false
 	}
 	return parse(got[0].Data), true
@@ -213,7 +213,7 @@ func (c *Cache) Note(ctx context.Context, writes []store.Write) (failed []likes.
 // inBatches goes on after a failure, since that may be of one node. It gives up after a batch in which nothing succeeded.
 func (c *Cache) inBatches(users []likes.UserID, write func(from, to int, errs []error)) (failed []likes.UserID, err error) {
 	for from := 0; c != nil && from < len(users); from += dropBatch {
-		if !c.guard.Up() {
+		if !c.breaker.Up() {
 			return append(failed, users[from:]...), errDown
 		}
 		errs := make([]error, min(len(users)-from, dropBatch))

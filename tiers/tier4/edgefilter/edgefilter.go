@@ -30,9 +30,9 @@ type Config struct {
 	Layout shard.Layout
 	Log    store.Log
 	Cache  store.BlockCache
-	// Guard is the cache's circuit breaker. Filters are not used while the breaker is open. Failed filter requests are not
+	// Breaker is the cache's circuit breaker. Filters are not used while the breaker is open. Failed filter requests are not
 	// reported to the breaker, because one failed node must not open it for the whole Redis cluster.
-	Guard breaker.Breaker
+	Breaker breaker.Breaker
 }
 
 // Filter holds the Bloom filters of one database. It is safe for concurrent use. A nil Filter never rules out an edge.
@@ -50,14 +50,14 @@ type Filter struct {
 
 // New returns the filters of the database with the given number.
 func New(database int, cfg Config) *Filter {
-	cfg.Guard = breaker.OrTrusted(cfg.Guard)
+	cfg.Breaker = breaker.OrTrusted(cfg.Breaker)
 	return &Filter{cfg: cfg, prefix: fmt.Sprintf("%s:%d:", cfg.Topic, database), committed: map[int]header{}}
 }
 
 func (f *Filter) name(partition int) string { return fmt.Sprint(f.prefix, partition) }
 
 // Usable reports whether there is a filter, and its Redis is up.
-func (f *Filter) Usable() bool { return f != nil && f.cfg.Guard.Up() }
+func (f *Filter) Usable() bool { return f != nil && f.cfg.Breaker.Up() }
 
 // Answer is the result of looking up an edge in a Bloom filter. The zero Answer means that the edge may exist.
 type Answer struct {

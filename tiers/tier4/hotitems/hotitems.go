@@ -74,7 +74,7 @@ func New(db store.CountLedger, cfg Config) *Detector {
 }
 
 // Leased notes which partitions this process holds.
-func (d *Detector) Leased(shares []store.Share) {
+func (d *Detector) Leased(shares []store.PartitionLease) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	clear(d.held)

@@ -29,7 +29,7 @@ func TestAnItemIsPromotedWithinASecondAndFoldedWhenAllFindItQuiet(t *testing.T) 
 		var both [2]*Detector
 		for p := range both {
 			both[p] = New(db, Config{Rule: rule, Layout: layout, Log: slog.New(slog.DiscardHandler)})
-			both[p].Leased([]store.Share{{Partition: p}})
+			both[p].Leased([]store.PartitionLease{{Partition: p}})
 			running.Go(func() { both[p].Run(t.Context()) })
 		}
 		edge := likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}

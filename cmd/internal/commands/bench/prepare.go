@@ -22,7 +22,7 @@ import (
 
 // prepare copies the server's id settings into c, and creates the API tokens for the run. It refuses to put
 // test items into a store that is in use.
-func prepare(ctx context.Context, c *bench.Config, cfg config.Config, admin *service.Installation, ttl time.Duration) (err error) {
+func prepare(ctx context.Context, c *bench.Config, cfg config.Config, admin *service.Service, ttl time.Duration) (err error) {
 	c.IDs = admin.IDs
 	if err := checkItemIDs(c); err != nil {
 		return cli.Usagef("--item-id: %w", err)
@@ -49,7 +49,7 @@ func prepare(ctx context.Context, c *bench.Config, cfg config.Config, admin *ser
 }
 
 // refuseRealLikes fails if the store's first pages have a like of anybody but a test user.
-func refuseRealLikes(ctx context.Context, admin *service.Installation) error {
+func refuseRealLikes(ctx context.Context, admin *service.Service) error {
 	const pages = 20
 	var after likes.Edge
 	for range pages {

@@ -21,8 +21,8 @@ func TestAnInterruptedStartIsToldFromAFailedOne(t *testing.T) {
 		s := throwaway{cmd: cmd, cancel: cancel}
 		return s.launch()
 	}
-	require.ErrorIs(t, launch("kill -INT $$"), ErrInterrupted)
-	require.ErrorIs(t, launch("kill -TERM $$"), ErrInterrupted)
+	require.ErrorIs(t, launch("kill -INT $$"), errInterrupted)
+	require.ErrorIs(t, launch("kill -TERM $$"), errInterrupted)
 	require.ErrorContains(t, launch("kill -KILL $$"), "did not start")
 	require.ErrorContains(t, launch("exit 1"), "did not start")
 }

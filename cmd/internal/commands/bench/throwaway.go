@@ -15,9 +15,9 @@ import (
 	"time"
 )
 
-// ErrInterrupted means that SIGINT or SIGTERM ended the service before it had any data. A new process shares this one's
+// errInterrupted means that SIGINT or SIGTERM ended the service before it had any data. A new process shares this one's
 // group for a moment, so a Ctrl-C can end it before this process has noticed the signal.
-var ErrInterrupted = errors.New("its service was interrupted")
+var errInterrupted = errors.New("its service was interrupted")
 
 // throwaway is a running `likectl test-server`. It stops and deletes its data when its standard input closes, which also
 // happens if this process is killed.
@@ -76,7 +76,7 @@ func (s *throwaway) launch() error {
 func (s *throwaway) failedStart() error {
 	err := s.stop()
 	if wasInterrupted(s.cmd.ProcessState) {
-		return ErrInterrupted
+		return errInterrupted
 	}
 	return errors.Join(errors.New("its service did not start"), err)
 }

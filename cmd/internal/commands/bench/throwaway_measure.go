@@ -23,9 +23,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Measure starts a service, searches for its capacity, and removes it. The budget includes the start. The run in progress
+// measureThrowaway starts a service, searches for its capacity, and removes it. The budget includes the start. The run in progress
 // when it ends is completed.
-func Measure(ctx context.Context, tier int, budget time.Duration, tried func(*result.Run)) (found bench.Capacity, err error) {
+func measureThrowaway(ctx context.Context, tier int, budget time.Duration, tried func(*result.Run)) (found bench.Capacity, err error) {
 	deadline := time.Now().Add(budget)
 	c, err := traffic(budget)
 	if err != nil {

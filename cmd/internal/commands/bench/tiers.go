@@ -38,7 +38,7 @@ To measure a real server, start it empty with LIKECTL_LIMITS_ENABLED=false, and 
 // runTiers measures a throwaway service of each tier. An interrupt or a failure keeps the tiers that are complete.
 func runTiers(ctx context.Context, out, errOut io.Writer, o tierOptions) error {
 	results, err := measureTiers(ctx, newDisplay(errOut), o)
-	cancelled := err != nil && (ctx.Err() != nil || errors.Is(err, ErrInterrupted))
+	cancelled := err != nil && (ctx.Err() != nil || errors.Is(err, errInterrupted))
 	if cancelled {
 		done := fmt.Sprintf("%d of %s", len(results), cli.Count(int64(len(o.tiers)), "tier"))
 		err = cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted after %s; the test data is deleted", done))
@@ -54,7 +54,7 @@ func measureTiers(ctx context.Context, d *display, o tierOptions) (results []tie
 	for i, tier := range o.tiers {
 		d.prefix = fmt.Sprintf("tier %d (%d of %d): ", tier, i+1, len(o.tiers))
 		d.line(fmt.Sprintf("starting a throwaway service, to measure it for about %v", o.duration))
-		found, err := Measure(ctx, tier, o.duration, d.tried)
+		found, err := measureThrowaway(ctx, tier, o.duration, d.tried)
 		if err != nil {
 			return results, fmt.Errorf("tier %d was not measured: %w", tier, err)
 		}

@@ -33,12 +33,12 @@ func (spoiled) Compare(_ context.Context, keys []store.Key, dryRun bool) (reconc
 
 func TestTheCacheIsComparedOrSaidNotToBe(t *testing.T) {
 	data := broken(t)
-	tier := open1(t, data)
-	defer func() { require.NoError(t, tier.Close(t.Context())) }()
-	tokens, err := auth.New(auth.Default(tier.Secret))
+	assembly := open1(t, data)
+	defer func() { require.NoError(t, assembly.Close(t.Context())) }()
+	tokens, err := auth.New(auth.Default(assembly.Secret))
 	require.NoError(t, err)
 	server := httptest.NewServer(adminapi.New(adminapi.Config{
-		Service: tier.Service, Auditor: tier.Auditor, Cache: spoiled{}, Types: map[string]int{"post": 1},
+		Service: assembly.Service, Auditor: assembly.Auditor, Cache: spoiled{}, Types: map[string]int{"post": 1},
 		Authorize: adminapi.AdminOnly(tokens), Log: slog.New(slog.DiscardHandler),
 	}))
 	defer server.Close()

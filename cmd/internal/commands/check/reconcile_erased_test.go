@@ -21,14 +21,14 @@ func TestAnErasedUsersRestoredRowsAreDeleted(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("tier: 4\nembedded: true\ndata: "+t.TempDir()), 0o600))
 	cfg, err := config.Load(file, nil)
 	require.NoError(t, err)
-	with := func(do func(*service.Tier)) {
-		tier, err := service.OpenTier(ctx, cfg, service.Options{Create: true, Register: true})
+	with := func(do func(*service.Assembly)) {
+		assembly, err := service.Assemble(ctx, cfg, service.Options{Create: true, Register: true})
 		require.NoError(t, err)
-		defer func() { require.NoError(t, tier.Close(ctx)) }()
-		do(tier)
+		defer func() { require.NoError(t, assembly.Close(ctx)) }()
+		do(assembly)
 	}
-	eraseUser := func(tier *service.Tier) {
-		work, err := erase.New(tier.Erasures, erase.Config{Users: []likes.UserID{1}, PerSecond: erase.MaxPerSecond}, func(likes.UserID, store.Erasure) error { return nil })
+	eraseUser := func(assembly *service.Assembly) {
+		work, err := erase.New(assembly.Erasures, erase.Config{Users: []likes.UserID{1}, PerSecond: erase.MaxPerSecond}, func(likes.UserID, store.Erasure) error { return nil })
 		require.NoError(t, err)
 		_, err = work.Run(ctx)
 		require.NoError(t, err)
@@ -38,10 +38,10 @@ func TestAnErasedUsersRestoredRowsAreDeleted(t *testing.T) {
 		Register: likes.Register{Liked: true, Clock: 1, LikedAt: time.Now()},
 	}
 	var receipt store.Erasure
-	with(func(tier *service.Tier) {
-		require.NoError(t, tier.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: row.Edge, Fixed: 1, LikedAt: row.LikedAt}})[0].Err)
-		eraseUser(tier)
-		receipt, _, err = tier.Store.Erasure(ctx, 1)
+	with(func(assembly *service.Assembly) {
+		require.NoError(t, assembly.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: row.Edge, Fixed: 1, LikedAt: row.LikedAt}})[0].Err)
+		eraseUser(assembly)
+		receipt, _, err = assembly.Store.Erasure(ctx, 1)
 		require.NoError(t, err)
 	})
 	reconcile := func(args ...string) {
@@ -49,19 +49,19 @@ func TestAnErasedUsersRestoredRowsAreDeleted(t *testing.T) {
 		require.NoError(t, err)
 	}
 	for name, repair := range map[string]func(){"erase": func() { with(eraseUser) }, "reconcile": func() { reconcile("--since", "1h") }} {
-		with(func(tier *service.Tier) {
-			require.NoError(t, tier.Stores.Registers.Put(ctx, []store.SlotEdge{row}))
+		with(func(assembly *service.Assembly) {
+			require.NoError(t, assembly.Stores.Registers.Put(ctx, []store.SlotEdge{row}))
 		})
 		reconcile("--all") // the count now includes the row
 		repair()
-		with(func(tier *service.Tier) {
-			remains, err := tier.Store.Remains(ctx, 1)
+		with(func(assembly *service.Assembly) {
+			remains, err := assembly.Store.Remains(ctx, 1)
 			require.NoError(t, err)
 			require.Zero(t, remains, name)
 			counts := make([]store.CountRow, 1)
-			require.NoError(t, tier.Store.Counts(ctx, likes.Likes, []likes.Item{row.Item}, counts))
+			require.NoError(t, assembly.Store.Counts(ctx, likes.Likes, []likes.Item{row.Item}, counts))
 			require.Zero(t, counts[0].N, name)
-			now, _, err := tier.Store.Erasure(ctx, 1)
+			now, _, err := assembly.Store.Erasure(ctx, 1)
 			require.NoError(t, err)
 			require.Equal(t, receipt, now, name)
 		})

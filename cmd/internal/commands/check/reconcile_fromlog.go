@@ -21,25 +21,25 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o reconcileOptions) 
 	if !o.Config.Needs().Log && service.RequireStore(o.Config) != nil {
 		return noLog(o.Config.Tier)
 	}
-	t, err := service.OpenTier(ctx, o.Config, service.Options{KeepBacklog: true, ClosedTopic: o.Log.ClosedTopic})
+	a, err := service.Assemble(ctx, o.Config, service.Options{KeepBacklog: true, ClosedTopic: o.Log.ClosedTopic})
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
-	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, a.Close(context.WithoutCancel(ctx))) }()
 
-	o.Config = t.Config // a migration may have changed the tier
+	o.Config = a.Config // a migration may have changed the tier
 	switch {
 	case !o.Config.Needs().Log:
 		return noLog(o.Config.Tier)
-	case !o.Config.Embedded && !t.Side.Embedded && len(o.Config.Kafka.Addrs) == 0:
+	case !o.Config.Embedded && !a.Side.Embedded && len(o.Config.Kafka.Addrs) == 0:
 		return cli.Usagef("nothing was compared: the service runs tier %d, but kafka.addrs is not set; pass its configuration with -c", o.Config.Tier)
 	}
 
-	stores, err := t.WithLog(ctx)
+	stores, err := a.WithLog(ctx)
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
-	p := &logPrinter{w: out, o: o, types: t.Types(), texts: textIDsOf(ctx, t.Codec), target: t.Backend}
+	p := &logPrinter{w: out, o: o, types: a.Types(), texts: textIDsOf(ctx, a.Codec), target: a.Backend}
 	walk, err := fromlog.New(ctx, stores, fromlog.Config{
 		Since: o.Log.Since, Until: o.Log.Until, Partitions: o.Log.Partitions, DryRun: o.DryRun, PerSecond: o.PerSecond, Remembered: o.Config.Events.Retention,
 	}, p.found)
@@ -55,15 +55,15 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o reconcileOptions) 
 	}
 	sum, err := compareLog(ctx, p, errOut, walk)
 	if err == nil && o.Log.ClosedTopic != "" && !o.DryRun {
-		err = bindTopic(ctx, errOut, t)
+		err = bindTopic(ctx, errOut, a)
 	}
 	return logVerdict(o, sum, err)
 }
 
-func bindTopic(ctx context.Context, errOut io.Writer, t *service.Tier) error {
-	n, err := t.BindTopic(ctx)
+func bindTopic(ctx context.Context, errOut io.Writer, a *service.Assembly) error {
+	n, err := a.BindTopic(ctx)
 	if n > 0 {
-		_, _ = fmt.Fprintf(errOut, "bound %s to topic %s; start the instances with this configuration, and they apply it\n", cli.Count(int64(n), "database"), t.Config.Kafka.Topic)
+		_, _ = fmt.Fprintf(errOut, "bound %s to topic %s; start the instances with this configuration, and they apply it\n", cli.Count(int64(n), "database"), a.Config.Kafka.Topic)
 	}
 	return err
 }

@@ -71,12 +71,12 @@ func TestAllResumesAfterAnInterrupt(t *testing.T) {
 }
 
 func serveAdmin(t *testing.T, data string, requests *sync.WaitGroup) string {
-	tier := open1(t, data)
-	t.Cleanup(func() { require.NoError(t, tier.Close(context.Background())) })
-	tokens, err := auth.New(auth.Default(tier.Secret))
+	assembly := open1(t, data)
+	t.Cleanup(func() { require.NoError(t, assembly.Close(context.Background())) })
+	tokens, err := auth.New(auth.Default(assembly.Secret))
 	require.NoError(t, err)
 	admin := adminapi.New(adminapi.Config{
-		Service: tier.Service, Auditor: tier.Auditor, Checkpoints: tier.Checkpoints(), Types: map[string]int{"post": 1},
+		Service: assembly.Service, Auditor: assembly.Auditor, Checkpoints: assembly.Checkpoints(), Types: map[string]int{"post": 1},
 		Authorize: adminapi.AdminOnly(tokens), Log: slog.New(slog.DiscardHandler),
 	})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

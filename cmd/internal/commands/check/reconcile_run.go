@@ -39,7 +39,7 @@ func isID(item string) bool {
 }
 
 // walkAndPrint compares the counters that o selects with their edges, and prints the differences and the totals.
-func walkAndPrint(ctx context.Context, out, errOut io.Writer, o reconcileOptions, t *service.Installation) error {
+func walkAndPrint(ctx context.Context, out, errOut io.Writer, o reconcileOptions, t *service.Service) error {
 	counters := t.Types.Counters.Sets()
 	if o.Counter != "" {
 		counter, err := t.Types.Counters.ParseSet(o.Counter)
@@ -79,7 +79,7 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o reconcileOptions
 }
 
 // reconcileInParts divides a list of counters that is too long for one scan. An item's counters stay together.
-func reconcileInParts(ctx context.Context, t *service.Installation, c reconcile.Config, perItem int, found func(reconcile.Found) error) (reconcile.Summary, error) {
+func reconcileInParts(ctx context.Context, t *service.Service, c reconcile.Config, perItem int, found func(reconcile.Found) error) (reconcile.Summary, error) {
 	rest, n := c, min(len(c.Keys), reconcile.MaxKeys/perItem*perItem)
 	c.Keys, rest.Keys = c.Keys[:n], c.Keys[n:]
 	a, err := t.Reconcile(ctx, c, func(int64, int64) {}, found) // c.Report has the progress

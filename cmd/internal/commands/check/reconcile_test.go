@@ -39,13 +39,13 @@ func execute(t *testing.T, args ...string) (out string, code int, err error) {
 	return stdout.String(), cli.CodeOf(err), err
 }
 
-func open1(t *testing.T, data string) *service.Tier {
+func open1(t *testing.T, data string) *service.Assembly {
 	t.Helper()
 	cfg := config.Default()
 	cfg.Data = data
-	tier, err := service.OpenTier(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
+	assembly, err := service.Assemble(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
-	return tier
+	return assembly
 }
 
 // broken returns a data folder with 5 posts of 2 likes each, two of whose
@@ -53,14 +53,14 @@ func open1(t *testing.T, data string) *service.Tier {
 func broken(t *testing.T) string {
 	t.Helper()
 	data := t.TempDir()
-	tier := open1(t, data)
+	assembly := open1(t, data)
 	for id := range likes.ItemID(5) {
 		for user := range likes.UserID(2) {
 			m := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, User: user + 1, Item: likes.Item{Type: 1, ID: id + 1}}}
-			require.NoError(t, tier.Service.Apply(t.Context(), []likes.Mutation{m})[0].Err)
+			require.NoError(t, assembly.Service.Apply(t.Context(), []likes.Mutation{m})[0].Err)
 		}
 	}
-	require.NoError(t, tier.Close(t.Context()))
+	require.NoError(t, assembly.Close(t.Context()))
 	damage(t, data, "update counters set count = 9 where item_id = 2", "delete from counters where item_id = 4")
 	return data
 }
@@ -151,11 +151,11 @@ func TestDryRunThenOneItemThenAll(t *testing.T) {
 
 func TestThroughARunningServer(t *testing.T) {
 	data := broken(t)
-	tier := open1(t, data)
-	tokens, err := auth.New(auth.Default(tier.Secret))
+	assembly := open1(t, data)
+	tokens, err := auth.New(auth.Default(assembly.Secret))
 	require.NoError(t, err)
 	server := httptest.NewServer(adminapi.New(adminapi.Config{
-		Service: tier.Service, Auditor: tier.Auditor, Types: map[string]int{"post": 1},
+		Service: assembly.Service, Auditor: assembly.Auditor, Types: map[string]int{"post": 1},
 		Authorize: adminapi.AdminOnly(tokens), Log: slog.New(slog.DiscardHandler),
 	}))
 	_, code, err := execute(t, "--all", "--data", data)
@@ -183,7 +183,7 @@ func TestThroughARunningServer(t *testing.T) {
 	require.Equal(t, []string{"5", "4", "3", "2"}, []string{got.Largest[0].ItemID, got.Largest[1].ItemID, got.Largest[2].ItemID, got.Largest[3].ItemID})
 	require.WithinDuration(t, time.Now(), got.Drifts[0].RightAt, time.Minute)
 	server.Close()
-	require.NoError(t, tier.Close(t.Context()))
+	require.NoError(t, assembly.Close(t.Context()))
 }
 
 func TestWithoutAStoreNothingIsCompared(t *testing.T) {

@@ -37,7 +37,7 @@ func serveMetrics(t *testing.T) *httptest.Server {
 	t.Helper()
 	m := telemetry.New()
 	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return 7 })
-	m.Ladder(func() breaker.Status {
+	m.Modes(func() breaker.Status {
 		return breaker.Status{Mode: breaker.ReadOnly, Spooled: 5, Backends: []breaker.BackendStatus{{Name: "redis"}, {Name: "primary"}, {Name: "replica", Up: true}}}
 	})
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -63,21 +63,21 @@ func NewAuditCmd() *cobra.Command {
 		case !cfg.Needs().Regions || cfg.Embedded:
 			return cli.Usagef("give the configuration of a tier 5 service on real backends with -c; to compare a count with its likes, use `likectl reconcile --item`")
 		}
-		t, err := service.OpenPublished(cmd.Context(), cfg)
+		a, err := service.OpenPublished(cmd.Context(), cfg)
 		if err != nil {
 			return err
 		}
 		if isText {
-			k.Item.ID, err = service.Key[likes.ItemID](cmd.Context(), t.Codec, ids.Items, ids.Fresh, text)
+			k.Item.ID, err = service.Key[likes.ItemID](cmd.Context(), a.Codec, ids.Items, ids.Fresh, text)
 		}
 		var r report
 		if err == nil {
-			r, err = read(cmd.Context(), t.Publisher(), k, *limit)
+			r, err = read(cmd.Context(), a.Publisher(), k, *limit)
 		}
 		if err == nil {
 			err = r.print(cmd.OutOrStdout(), output, cfg)
 		}
-		return errors.Join(err, t.Close(context.WithoutCancel(cmd.Context())))
+		return errors.Join(err, a.Close(context.WithoutCancel(cmd.Context())))
 	}
 	return cmd
 }

@@ -39,8 +39,8 @@ promote and fold do it by hand. A count is exact either way.`,
 	cli.UseTarget(cmd, &at)
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return withShards(cmd.Context(), &at, func(in *service.Installation) error {
-			return listHot(cmd.Context(), cmd.OutOrStdout(), in, output)
+		return withShards(cmd.Context(), &at, func(svc *service.Service) error {
+			return listHot(cmd.Context(), cmd.OutOrStdout(), svc, output)
 		})
 	}
 
@@ -63,20 +63,20 @@ promote and fold do it by hand. A count is exact either way.`,
 		c.Example = "  likectl hot " + c.Name() + " post:123 -c configs/tier4.yaml"
 		counter := c.Flags().String("counter", likes.Likes.String(), "likes, saves or a set from counter_types")
 		c.RunE = func(c *cobra.Command, args []string) error {
-			return withShards(c.Context(), &at, func(in *service.Installation) (err error) {
-				cli.NameStore(c.ErrOrStderr(), output, in.Name)
+			return withShards(c.Context(), &at, func(svc *service.Service) (err error) {
+				cli.NameStore(c.ErrOrStderr(), output, svc.Name)
 
 				var k store.Key
-				if k.Counter, err = in.Types.Counters.ParseSet(*counter); err != nil {
+				if k.Counter, err = svc.Types.Counters.ParseSet(*counter); err != nil {
 					return cli.WithCode(cli.Usage, err)
 				}
-				if k.Item, err = in.Item(c.Context(), sub.mode, args[0]); err != nil {
+				if k.Item, err = svc.Item(c.Context(), sub.mode, args[0]); err != nil {
 					return err
 				}
 
-				changed, err := in.Shards.Reshard(c.Context(), k, sub.sharded)
+				changed, err := svc.Shards.Reshard(c.Context(), k, sub.sharded)
 				if err == nil {
-					_, err = fmt.Fprintf(c.OutOrStdout(), "%s of %s: %s\n", in.Types.Counters.Name(k.Counter), args[0], outcome(sub.sharded, changed))
+					_, err = fmt.Fprintf(c.OutOrStdout(), "%s of %s: %s\n", svc.Types.Counters.Name(k.Counter), args[0], outcome(sub.sharded, changed))
 				}
 				return err
 			})
@@ -87,12 +87,12 @@ promote and fold do it by hand. A count is exact either way.`,
 }
 
 // withShards opens the service and calls do. It refuses a tier that does not shard counters.
-func withShards(ctx context.Context, at *service.Target, do func(*service.Installation) error) error {
-	return at.With(ctx, service.Options{}, func(in *service.Installation) error {
-		if in.Shards == nil {
+func withShards(ctx context.Context, at *service.Target, do func(*service.Service) error) error {
+	return at.With(ctx, service.Options{}, func(svc *service.Service) error {
+		if svc.Shards == nil {
 			return cli.Usagef("tiers 1 to 3 keep every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL")
 		}
-		return do(in)
+		return do(svc)
 	})
 }
 
@@ -121,8 +121,8 @@ type hotRow struct {
 }
 
 // listHot prints the sharded counters, the busiest first.
-func listHot(ctx context.Context, w io.Writer, in *service.Installation, output cli.Output) error {
-	all, err := in.Shards.Sharded(ctx)
+func listHot(ctx context.Context, w io.Writer, svc *service.Service, output cli.Output) error {
+	all, err := svc.Shards.Sharded(ctx)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func listHot(ctx context.Context, w io.Writer, in *service.Installation, output 
 	table := make([][]string, 0, 1+len(all))
 	table = append(table, []string{"ITEM", "COUNTER", "COUNT", "SHARDS", "CAUSE", "WRITES/S", "LAST BUSY"})
 	for _, s := range all {
-		r := hotRow{in.Types.Counters.Name(s.Counter), in.Types.Name(s.Item.Type), adminapi.ItemName(ctx, in.IDs, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
+		r := hotRow{svc.Types.Counters.Name(s.Counter), svc.Types.Name(s.Item.Type), adminapi.ItemName(ctx, svc.IDs, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
 		rows = append(rows, r)
 		table = append(table, []string{
 			r.ItemType + ":" + r.ItemID, r.Counter, fmt.Sprint(r.Count), fmt.Sprint(r.Shards), r.Cause, fmt.Sprint(r.PerSecond), r.BusyAt.Format(time.RFC3339),

@@ -43,7 +43,7 @@ func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, 
 	var flows []mirror.Flow
 	var all sync.WaitGroup
 	all.Go(func() { flows = cfg.Mesh().Probe(ctx, timeout) })
-	regions := make([]*service.Tier, len(cfg.Regions))
+	regions := make([]*service.Assembly, len(cfg.Regions))
 	errs := make([]error, len(cfg.Regions))
 	for i, r := range cfg.Regions {
 		all.Go(func() {
@@ -102,7 +102,7 @@ func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, 
 	return pairs
 }
 
-func homeOf(ctx context.Context, regions []*service.Tier) string {
+func homeOf(ctx context.Context, regions []*service.Assembly) string {
 	var newest tier5.Topology
 	for _, r := range regions {
 		if r == nil {

@@ -210,7 +210,7 @@ const (
 )
 
 // wait prints the progress until the migration reaches its goal.
-func wait(ctx context.Context, errOut io.Writer, service *service.Installation, s migrate.Status, alone bool) (migrate.Status, error) {
+func wait(ctx context.Context, errOut io.Writer, service *service.Service, s migrate.Status, alone bool) (migrate.Status, error) {
 	watcher := watcher{out: errOut, terminal: progress.IsTerminal(errOut)}
 	defer watcher.erase()
 	for read := time.Now(); !s.Arrived(); {

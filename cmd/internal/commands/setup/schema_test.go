@@ -20,7 +20,7 @@ func TestUpOfSeveralDatabases(t *testing.T) {
 	cfg := config.Default()
 	cfg.Tier = 3
 	for range 2 {
-		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(server.Database(t))})
+		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Database{DSN: config.Secret(server.Database(t))})
 	}
 	cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // as it is loaded
 	done, err := schemaUp(ctx, cfg)
@@ -79,7 +79,7 @@ func TestALayoutThatDiffersIsNamed(t *testing.T) {
 	cfg := config.Default()
 	cfg.Tier = 3
 	for range 2 {
-		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(server.Database(t))})
+		cfg.Postgres.Clusters = append(cfg.Postgres.Clusters, config.Database{DSN: config.Secret(server.Database(t))})
 	}
 	cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN
 	_, err := schemaUp(t.Context(), cfg)

@@ -150,10 +150,10 @@ func save(ctx context.Context, out, errOut io.Writer, o backupOptions) (sum back
 	var p backup.Progress
 	defer progress.Start(errOut, "rows", p.Sample).Stop()
 
-	err = o.With(ctx, service.Options{AnyIDs: true, Replica: o.replica}, func(in *service.Installation) error {
-		from = in.Name
-		unknown, _ = in.UnknownSpools(ctx) // the backup reports a store that cannot be read
-		r, err := in.Backup(ctx, o.noWait)
+	err = o.With(ctx, service.Options{AnyIDs: true, Replica: o.replica}, func(svc *service.Service) error {
+		from = svc.Name
+		unknown, _ = svc.UnknownSpools(ctx) // the backup reports a store that cannot be read
+		r, err := svc.Backup(ctx, o.noWait)
 		if err != nil {
 			return err
 		}

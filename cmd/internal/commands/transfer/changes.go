@@ -58,8 +58,8 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 		}
 
 		ctx := cmd.Context()
-		err := o.With(ctx, service.Options{}, func(in *service.Installation) error {
-			return o.print(ctx, in, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		err := o.With(ctx, service.Options{}, func(svc *service.Service) error {
+			return o.print(ctx, svc, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		})
 		if errors.Is(err, likes.ErrInvalid) {
 			return cli.WithCode(cli.Usage, err)
@@ -76,12 +76,12 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 	return cmd
 }
 
-func (o *changesOptions) print(ctx context.Context, in *service.Installation, out, messages io.Writer) error {
+func (o *changesOptions) print(ctx context.Context, svc *service.Service, out, messages io.Writer) error {
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
 	only := changes.Selection{Counters: strings.Join(o.counters, ","), Causes: strings.Join(o.causes, ",")}
 	for {
-		page, err := in.SelectChanges(ctx, o.cursor, only)
+		page, err := svc.SelectChanges(ctx, o.cursor, only)
 		if o.follow && retry.Temporary(err) && retry.Sleep(ctx, 2*time.Second) == nil {
 			_, _ = fmt.Fprintln(messages, "Retrying:", err)
 			continue

@@ -62,7 +62,7 @@ func runExport(ctx context.Context, out, errOut io.Writer, o exportOptions) (err
 }
 
 // exportTo writes the export to o.Path, or to out if the path is "-". A file appears only once it is complete.
-func exportTo(ctx context.Context, out, errOut io.Writer, o exportOptions, s *service.Installation) (export.Summary, error) {
+func exportTo(ctx context.Context, out, errOut io.Writer, o exportOptions, s *service.Service) (export.Summary, error) {
 	if o.Path == "-" {
 		return writeExport(ctx, out, errOut, o, s)
 	}
@@ -78,7 +78,7 @@ func exportTo(ctx context.Context, out, errOut io.Writer, o exportOptions, s *se
 }
 
 // writeExport exports the catalog rows or the edges that o selects to out.
-func writeExport(ctx context.Context, out, errOut io.Writer, o exportOptions, s *service.Installation) (export.Summary, error) {
+func writeExport(ctx context.Context, out, errOut io.Writer, o exportOptions, s *service.Service) (export.Summary, error) {
 	if o.Kind != "" {
 		n, err := export.Catalog(ctx, s.CatalogPage, o.Kind, out, export.Config{Format: o.Format, Types: s.Types, IDs: s.IDs})
 		return export.Summary{Edges: n}, err

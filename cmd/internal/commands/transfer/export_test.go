@@ -107,16 +107,16 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
 	cfg := config.Default()
 	cfg.Data = filepath.Join(dir, "data")
-	tier, err := service.OpenTier(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
+	assembly, err := service.Assemble(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
-	require.NoError(t, tier.Close(t.Context()))
-	in, err := service.Target{Config: cfg}.Open(t.Context(), service.Options{})
+	require.NoError(t, assembly.Close(t.Context()))
+	svc, err := service.Target{Config: cfg}.Open(t.Context(), service.Options{})
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for path, want := range map[string]string{filepath.Join(dir, "x.csv"): "no file was written", "-": "up to 0 lines"} {
 		o := exportOptions{Path: path, Format: "csv"}
-		sum, err := exportTo(ctx, io.Discard, io.Discard, o, in)
+		sum, err := exportTo(ctx, io.Discard, io.Discard, o, svc)
 		err = explainExportError(ctx, o, sum, err)
 		require.ErrorContains(t, err, want)
 		require.Equal(t, cli.Interrupted, cli.CodeOf(err))
@@ -124,7 +124,7 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	left, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Len(t, left, 1, "the data folder")
-	require.NoError(t, in.Close(t.Context()))
+	require.NoError(t, svc.Close(t.Context()))
 }
 
 func TestInterruptedWhileConnecting(t *testing.T) {

@@ -94,7 +94,7 @@ func compare(ctx context.Context, s streams, o importOptions) (err error) {
 type comparison struct {
 	importOptions
 	streams
-	service  *service.Installation
+	service  *service.Service
 	began    time.Time
 	snapshot importer.Snapshot
 	reader   *importer.Reader

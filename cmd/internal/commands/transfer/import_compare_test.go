@@ -26,11 +26,11 @@ import (
 )
 
 // withService opens a data folder with the settings votes.
-func withService(t *testing.T, data string, do func(*service.Installation)) {
+func withService(t *testing.T, data string, do func(*service.Service)) {
 	t.Helper()
 	cfg, err := config.Load(write(t, "likectl.yaml", votes), map[string]any{"data": data})
 	require.NoError(t, err)
-	require.NoError(t, service.Target{Config: cfg}.With(t.Context(), service.Options{}, func(s *service.Installation) error {
+	require.NoError(t, service.Target{Config: cfg}.With(t.Context(), service.Options{}, func(s *service.Service) error {
 		do(s)
 		return nil
 	}))
@@ -39,7 +39,7 @@ func withService(t *testing.T, data string, do func(*service.Installation)) {
 // storedLikes returns the likes of a data folder as "user counter item", by counter and then by name.
 func storedLikes(t *testing.T, data string) (all []string) {
 	t.Helper()
-	withService(t, data, func(s *service.Installation) {
+	withService(t, data, func(s *service.Service) {
 		page, err := s.WalkEdges(t.Context(), likes.Edge{}, store.MaxWalk)
 		require.NoError(t, err)
 		counters := map[string]likes.Counter{}
@@ -57,7 +57,7 @@ func storedLikes(t *testing.T, data string) (all []string) {
 }
 
 // click stores a user's own like or unlike with the time at which it was made.
-func click(t *testing.T, s *service.Installation, ago time.Duration, op likes.Op, user, item string) {
+func click(t *testing.T, s *service.Service, ago time.Duration, op likes.Op, user, item string) {
 	t.Helper()
 	keys, err := s.IDs.Keys(t.Context(), []ids.Name{{Kind: ids.Users, Text: user}, {Kind: ids.Items, Text: item}}, ids.Create)
 	require.NoError(t, err)
@@ -68,7 +68,7 @@ func click(t *testing.T, s *service.Installation, ago time.Duration, op likes.Op
 
 func clickAt(t *testing.T, data string, ago time.Duration, op likes.Op, user string) {
 	t.Helper()
-	withService(t, data, func(s *service.Installation) { click(t, s, ago, op, user, "x") })
+	withService(t, data, func(s *service.Service) { click(t, s, ago, op, user, "x") })
 }
 
 // compared runs a comparison with a file that was written ten minutes ago.
@@ -113,7 +113,7 @@ func TestARepairUndoesNoLaterClick(t *testing.T) {
 		require.Equal(t, []int64{1, 2}, []int64{r.Equal, r.Newer})
 		require.Equal(t, before, storedLikes(t, data))
 	}
-	withService(t, data, func(s *service.Installation) {
+	withService(t, data, func(s *service.Service) {
 		keys, err := s.IDs.Keys(t.Context(), []ids.Name{{Kind: ids.Users, Text: "unknown"}}, ids.Fresh)
 		require.NoError(t, err)
 		require.Zero(t, keys[0], "a comparison stores no text id")
@@ -154,7 +154,7 @@ func TestARepairKeepsALaterClickThatChangedNothing(t *testing.T) {
 
 // lateClick is a service that gets one more like in the first barrier after its scan.
 type lateClick struct {
-	*service.Installation
+	*service.Service
 	barriers int
 	click    func()
 }
@@ -164,15 +164,15 @@ func (s *lateClick) Barrier(ctx context.Context) error {
 	if s.barriers++; s.barriers > beforeTheScan {
 		s.click()
 	}
-	return s.Installation.Barrier(ctx)
+	return s.Service.Barrier(ctx)
 }
 
 func TestAClickOnItsWayToTheServiceIsAwaited(t *testing.T) {
 	data := t.TempDir()
 	imported(t, data, "user_id,item_id\neva,x\n", plainFlags(t)...)
-	withService(t, data, func(s *service.Installation) {
+	withService(t, data, func(s *service.Service) {
 		settled := time.Now().Add(300 * time.Millisecond)
-		late := &lateClick{Installation: s, click: func() {
+		late := &lateClick{Service: s, click: func() {
 			require.True(t, time.Now().After(settled))
 			click(t, s, 0, likes.Set, "ian", "y")
 		}}
@@ -200,7 +200,7 @@ func TestARepairMendsAWrongMapping(t *testing.T) {
 
 	compared(t, data, table, cli.OK, append(right, "--repair")...)
 	require.Equal(t, []string{"eva likes x", "ian likes x"}, storedLikes(t, data))
-	withService(t, data, func(s *service.Installation) {
+	withService(t, data, func(s *service.Service) {
 		page, err := s.WalkEdges(t.Context(), likes.Edge{}, store.MaxWalk)
 		require.NoError(t, err)
 		times := []time.Time{page.Members[0].LikedAt, page.Members[1].LikedAt}
@@ -228,7 +228,7 @@ func TestAComparisonFollowsMergesAndErasures(t *testing.T) {
 	const table = "user_id,item_id,action,liked_at\neva,old,like,2025-01-01\nian,x,like,2025-01-01\nian,old,unlike,2025-01-02\ntwin,y,like,\ngone,y,like,\njo,z,like,\n"
 	data := t.TempDir()
 	imported(t, data, table, plainFlags(t)...)
-	withService(t, data, func(s *service.Installation) {
+	withService(t, data, func(s *service.Service) {
 		from, err := s.Item(t.Context(), ids.Fresh, "post:old")
 		require.NoError(t, err)
 		into, err := s.Item(t.Context(), ids.Fresh, "post:x")
@@ -247,7 +247,7 @@ func TestMergedItemsWithOneIDKeepTheirOwnRows(t *testing.T) {
 	const table = "user_id,item_type,item_id,action,liked_at\neva,post,7,like,2025-01-01\neva,reel,7,unlike,2025-01-02\nian,post,x,like,2025-01-01\n"
 	data := t.TempDir()
 	imported(t, data, table, plainFlags(t)...)
-	withService(t, data, func(s *service.Installation) {
+	withService(t, data, func(s *service.Service) {
 		into, err := s.Item(t.Context(), ids.Fresh, "post:x")
 		require.NoError(t, err)
 		for _, name := range []string{"post:7", "reel:7"} {
@@ -265,14 +265,14 @@ func TestMergedItemsWithOneIDKeepTheirOwnRows(t *testing.T) {
 func eraseUser(t *testing.T, data, user, into string) {
 	cfg, err := config.Load(write(t, "likectl.yaml", votes), map[string]any{"data": data})
 	require.NoError(t, err)
-	tier, err := service.OpenTier(t.Context(), cfg, service.Options{})
+	assembly, err := service.Assemble(t.Context(), cfg, service.Options{})
 	require.NoError(t, err)
-	defer func() { require.NoError(t, tier.Close(t.Context())) }()
+	defer func() { require.NoError(t, assembly.Close(t.Context())) }()
 
-	keys, err := tier.Codec.Keys(t.Context(), []ids.Name{{Text: user}, {Text: cmp.Or(into, "nobody")}}, ids.Fresh)
+	keys, err := assembly.Codec.Keys(t.Context(), []ids.Name{{Text: user}, {Text: cmp.Or(into, "nobody")}}, ids.Fresh)
 	require.NoError(t, err)
-	require.NoError(t, tier.People.BeginErase(t.Context(), []likes.UserID{likes.UserID(keys[0])}, likes.UserID(keys[1])))
-	_, err = tier.People.StepErase(t.Context(), likes.UserID(keys[0]), store.MaxErase)
+	require.NoError(t, assembly.Users.BeginErase(t.Context(), []likes.UserID{likes.UserID(keys[0])}, likes.UserID(keys[1])))
+	_, err = assembly.Users.StepErase(t.Context(), likes.UserID(keys[0]), store.MaxErase)
 	require.NoError(t, err)
 }
 

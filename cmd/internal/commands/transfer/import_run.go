@@ -20,7 +20,7 @@ import (
 type target struct {
 	// open opens the store. It is called only after the input has proved readable, so that a rejected file does
 	// not leave a new store behind.
-	open func() (*service.Installation, error)
+	open func() (*service.Service, error)
 	// lanes is the number of batches that are applied concurrently. Zero selects the default.
 	lanes int
 }
@@ -51,7 +51,7 @@ func runImport(ctx context.Context, s streams, o importOptions) (err error) {
 	}
 	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
 
-	t := &target{open: func() (*service.Installation, error) {
+	t := &target{open: func() (*service.Service, error) {
 		return o.Open(ctx, service.Options{Create: o.Create, Register: true})
 	}}
 	if err := o.describe(ctx); err != nil {
@@ -110,7 +110,7 @@ func importInto(ctx context.Context, s streams, o importOptions, in *input, t *t
 	}
 
 	var apply importer.ApplyFunc // nil in a dry run
-	to := new(service.Installation)
+	to := new(service.Service)
 	if !o.DryRun {
 		if to, err = t.open(); err != nil {
 			return fmt.Errorf("nothing was imported: %w", err)

@@ -63,8 +63,8 @@ func (a applier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	return a.apply(ctx, ms)
 }
 
-func applying(apply importer.ApplyFunc) func() (*service.Installation, error) {
-	return func() (*service.Installation, error) {
-		return &service.Installation{Access: applier{apply: apply}, Close: func(context.Context) error { return nil }}, nil
+func applying(apply importer.ApplyFunc) func() (*service.Service, error) {
+	return func() (*service.Service, error) {
+		return &service.Service{Access: applier{apply: apply}, Close: func(context.Context) error { return nil }}, nil
 	}
 }

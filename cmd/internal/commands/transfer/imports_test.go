@@ -70,13 +70,13 @@ func decode(t *testing.T, out string) report {
 
 // tier opens the embedded store in a folder, as another process would after the
 // command.
-func tier(t *testing.T, data string) *service.Tier {
+func tier(t *testing.T, data string) *service.Assembly {
 	t.Helper()
 	cfg := config.Default()
 	cfg.Data = data
-	tier, err := service.OpenTier(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
+	assembly, err := service.Assemble(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
-	return tier
+	return assembly
 }
 
 func total(t *testing.T, s likes.Service) (n int64) {

@@ -197,21 +197,21 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	}
 
 	// Open the store, and check that it accepts the backup.
-	tier, err := service.OpenTier(ctx, o.config, service.Options{Create: true, Restore: true, KeepBacklog: true})
+	assembly, err := service.Assemble(ctx, o.config, service.Options{Create: true, Restore: true, KeepBacklog: true})
 	if err != nil {
 		return "", unchanged(ctx, err)
 	}
-	defer func() { err = errors.Join(err, tier.Close(context.WithoutCancel(ctx))) }()
-	target, err := tier.RestoreTarget(ctx)
+	defer func() { err = errors.Join(err, assembly.Close(context.WithoutCancel(ctx))) }()
+	target, err := assembly.RestoreTarget(ctx)
 	if err != nil {
 		return "", unchanged(ctx, err)
 	}
 	resumes, err := target.Accepts(ctx, sum)
 	if err != nil {
-		return "", unchanged(ctx, fmt.Errorf("%s: %w", tier.Backend, err))
+		return "", unchanged(ctx, fmt.Errorf("%s: %w", assembly.Backend, err))
 	}
 	if o.dryRun {
-		return tier.Backend, nil
+		return assembly.Backend, nil
 	}
 
 	// Record the backup's rules before its rows.
@@ -224,7 +224,7 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 		}
 		counters = header.Counters.WithNew(counters, known)
 	}
-	if err := tier.RecordRules(ctx, header.IDs, counters, header.Policy.Or(o.config.Policy())); err != nil {
+	if err := assembly.RecordRules(ctx, header.IDs, counters, header.Policy.Or(o.config.Policy())); err != nil {
 		return "", unchanged(ctx, err)
 	}
 
@@ -236,9 +236,9 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	const partial = "holds only part of the backup and cannot be served yet; run the same command again to finish the restore"
 	switch err := target.Restore(ctx, file, sum, &p); {
 	case err != nil && ctx.Err() != nil:
-		return "", cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s %s", tier.Backend, partial))
+		return "", cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s %s", assembly.Backend, partial))
 	case err != nil:
-		return "", fmt.Errorf("%w; %s %s", err, tier.Backend, partial)
+		return "", fmt.Errorf("%w; %s %s", err, assembly.Backend, partial)
 	}
-	return tier.Backend, tier.ClaimFolder(ctx)
+	return assembly.Backend, assembly.ClaimFolder(ctx)
 }

@@ -68,7 +68,7 @@ erase.log_retention and erase.backup_retention.`,
 		cli.OutputFlag(cmd, &o.Output)
 		cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 			if cmd.Flags().Lookup("max-rate") != nil {
-				if err := CheckRate(o.PerSecond); err != nil {
+				if err := checkRate(o.PerSecond); err != nil {
 					return err
 				}
 			}
@@ -85,7 +85,7 @@ erase.log_retention and erase.backup_retention.`,
 	set.StringVar(&o.Name, "user", "", "erase the user with this `ID`")
 	set.BoolVar(&o.DryRun, "dry-run", false, "show what would be erased, change nothing")
 	set.StringVar(&o.Receipt, "receipt", "", "write the receipt to this `FILE`, as JSON")
-	RateFlag(set, &o.PerSecond)
+	addRateFlag(set, &o.PerSecond)
 	prepare(cmd, run)
 
 	check := &cobra.Command{
@@ -115,7 +115,7 @@ If a check fails, the exit code is 4 and the output says why.`,
 		Example: "  likectl erase resume --admin http://127.0.0.1:9090",
 		Args:    cobra.NoArgs,
 	}
-	RateFlag(again.Flags(), &o.PerSecond)
+	addRateFlag(again.Flags(), &o.PerSecond)
 	prepare(again, resume)
 	cmd.AddCommand(check, list, again)
 	return cmd
@@ -148,10 +148,10 @@ It first waits until acknowledged writes in spools, other regions and the log ar
 	set.StringVar(&o.IntoName, "into", "", "into the user with this `ID`")
 	set.BoolVar(&o.DryRun, "dry-run", false, "show what would be moved, change nothing")
 	set.StringVar(&o.Receipt, "receipt", "", "write the receipt to this `FILE`, as JSON")
-	RateFlag(set, &o.PerSecond)
+	addRateFlag(set, &o.PerSecond)
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
-		if err := cmp.Or(o.checkUser("--from", o.Name), o.checkUser("--into", o.IntoName), CheckRate(o.PerSecond)); err != nil {
+		if err := cmp.Or(o.checkUser("--from", o.Name), o.checkUser("--into", o.IntoName), checkRate(o.PerSecond)); err != nil {
 			return err
 		}
 		if o.Name == o.IntoName {
@@ -162,13 +162,13 @@ It first waits until acknowledged writes in spools, other regions and the log ar
 	return cmd
 }
 
-// RateFlag adds --max-rate.
-func RateFlag(set *pflag.FlagSet, perSecond *int) {
+// addRateFlag adds --max-rate.
+func addRateFlag(set *pflag.FlagSet, perSecond *int) {
 	set.IntVar(perSecond, "max-rate", erase.DefaultPerSecond, fmt.Sprintf("maximum rows erased per second, 1 to %d; a server that starts meanwhile adds its erase.max_rate", erase.MaxPerSecond))
 }
 
-// CheckRate returns a usage error if n is out of range for --max-rate.
-func CheckRate(n int) error {
+// checkRate returns a usage error if n is out of range for --max-rate.
+func checkRate(n int) error {
 	if n < 1 || n > erase.MaxPerSecond {
 		return cli.Usagef("--max-rate is %d, want 1 to %d", n, erase.MaxPerSecond)
 	}

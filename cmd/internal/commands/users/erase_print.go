@@ -73,7 +73,7 @@ const (
 	stateFinished   = "erased"
 )
 
-func dryRun(ctx context.Context, out io.Writer, o eraseOptions, e *service.Installation) error {
+func dryRun(ctx context.Context, out io.Writer, o eraseOptions, e *service.Service) error {
 	at, begun, err := e.Erasure(ctx, o.User)
 	if err != nil {
 		return err
@@ -197,8 +197,8 @@ type summaryJSON struct {
 	Relations  int64  `json:"relations"`
 }
 
-// PrintSummary prints the totals of a run over many users.
-func PrintSummary(w io.Writer, output cli.Output, target string, sum erase.Summary) error {
+// printErasures prints the totals of a run over many users.
+func printErasures(w io.Writer, output cli.Output, target string, sum erase.Summary) error {
 	if output == cli.JSON {
 		return writeJSON(w, summaryJSON{target, sum.Users, sum.Already, sum.Removed.Edges, sum.Removed.Tombstones, sum.Removed.Relations})
 	}

@@ -23,7 +23,7 @@ import (
 )
 
 // withInstallation opens the installation for erasing users, calls do, and closes the installation.
-func withInstallation(ctx context.Context, o eraseOptions, do func(*service.Installation) error) (err error) {
+func withInstallation(ctx context.Context, o eraseOptions, do func(*service.Service) error) (err error) {
 	e, err := o.Open(ctx, service.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
@@ -34,7 +34,7 @@ func withInstallation(ctx context.Context, o eraseOptions, do func(*service.Inst
 
 // runErase erases or merges a user and prints the receipt.
 func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
-	return withInstallation(ctx, o, func(e *service.Installation) error {
+	return withInstallation(ctx, o, func(e *service.Service) error {
 		if err := checkReceiptFile(ctx, o, e); err != nil {
 			return err
 		}
@@ -68,7 +68,7 @@ func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error 
 }
 
 // checkReceiptFile fails if the receipt would replace anything but an earlier receipt for the same user.
-func checkReceiptFile(ctx context.Context, o eraseOptions, e *service.Installation) error {
+func checkReceiptFile(ctx context.Context, o eraseOptions, e *service.Service) error {
 	info, _ := os.Stat(o.Receipt) // creating the file reports a bad path
 	if info == nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return nil
@@ -106,7 +106,7 @@ func save(file *export.File, receipt erase.Receipt, err error) error {
 }
 
 // eraseUser erases or merges the user, waits for completion, and returns the receipt.
-func eraseUser(ctx context.Context, errOut io.Writer, o eraseOptions, e *service.Installation) (erase.Receipt, error) {
+func eraseUser(ctx context.Context, errOut io.Writer, o eraseOptions, e *service.Service) (erase.Receipt, error) {
 	left, err := e.Remains(ctx, o.User)
 	if err != nil {
 		return erase.Receipt{}, cli.Unchanged(err)
@@ -179,7 +179,7 @@ func verify(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 		}
 		receipt = &r
 	}
-	return withInstallation(ctx, o, func(e *service.Installation) error {
+	return withInstallation(ctx, o, func(e *service.Service) error {
 		if err := o.resolve(ctx, e.IDs, ids.Fresh); err != nil {
 			return err
 		}
@@ -223,7 +223,7 @@ func readReceipt(path string) (erase.Receipt, error) {
 }
 
 func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
-	return withInstallation(ctx, o, func(e *service.Installation) error {
+	return withInstallation(ctx, o, func(e *service.Service) error {
 		users, err := e.Unfinished(ctx, store.MaxErase)
 		if err != nil {
 			return err
@@ -253,7 +253,7 @@ func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 }
 
 func resume(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
-	return withInstallation(ctx, o, func(e *service.Installation) error {
+	return withInstallation(ctx, o, func(e *service.Service) error {
 		var users atomic.Int64
 		bar := progress.Start(errOut, "users", func() progress.Sample { return progress.Sample{Done: users.Load()} })
 		sum, err := erase.Resume(ctx, e, o.PerSecond, func(likes.UserID, store.Erasure) error { users.Add(1); return nil })
@@ -261,7 +261,7 @@ func resume(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
 		if err != nil {
 			return explainFailure(ctx, sum, err)
 		}
-		return PrintSummary(out, o.Output, e.Name, sum)
+		return printErasures(out, o.Output, e.Name, sum)
 	})
 }
 

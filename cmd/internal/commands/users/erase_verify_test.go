@@ -31,13 +31,13 @@ func stored(t *testing.T) string {
 	t.Helper()
 	cfg := config.Default()
 	cfg.Data = t.TempDir()
-	tier, err := service.OpenTier(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
+	assembly, err := service.Assemble(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
 	for _, user := range []likes.UserID{5, 6} {
 		edge := likes.Edge{Counter: likes.Likes, User: user, Item: likes.Item{Type: 1, ID: 1}}
-		require.NoError(t, tier.Service.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: edge}})[0].Err)
+		require.NoError(t, assembly.Service.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: edge}})[0].Err)
 	}
-	require.NoError(t, tier.Close(t.Context()))
+	require.NoError(t, assembly.Close(t.Context()))
 	return cfg.Data
 }
 

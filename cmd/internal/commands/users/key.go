@@ -48,8 +48,8 @@ reconcile --item takes either form.`,
 		if given == "" || several {
 			return cli.Usagef("give one of --user, --item and --number")
 		}
-		return at.With(cmd.Context(), service.Options{}, func(in *service.Installation) error {
-			answer, err := translate(cmd.Context(), in.IDs, user, item, key)
+		return at.With(cmd.Context(), service.Options{}, func(svc *service.Service) error {
+			answer, err := translate(cmd.Context(), svc.IDs, user, item, key)
 			if err == nil {
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), answer)
 			}

@@ -46,8 +46,8 @@ func withLookup[T any](cmd *cobra.Command, find func(moderation.Moderator, conte
 	limit := cmd.Flags().Int("limit", 20, "show the `N` most recent reactions, up to 500")
 	cmd.Args = cobra.ExactArgs(1)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return at.With(cmd.Context(), service.Options{}, func(in *service.Installation) error {
-			switch found, err := find(in.Moderator, cmd.Context(), moderation.Query{ID: args[0], Limit: *limit}); {
+		return at.With(cmd.Context(), service.Options{}, func(svc *service.Service) error {
+			switch found, err := find(svc.Moderator, cmd.Context(), moderation.Query{ID: args[0], Limit: *limit}); {
 			case err != nil:
 				return usageerr.Mark(err)
 			case output == cli.JSON:

@@ -55,9 +55,9 @@ liked throughout. If the command is interrupted, run it again; nothing counts tw
 		if r.From == "" || r.Into == "" {
 			return cli.Usagef("--from and --into are both needed, such as --from post:41 --into post:42; nothing was changed")
 		}
-		err := at.With(cmd.Context(), service.Options{}, func(in *service.Installation) error {
-			cli.NameStore(cmd.ErrOrStderr(), output, in.Name)
-			return r.merge(cmd.Context(), in)
+		err := at.With(cmd.Context(), service.Options{}, func(svc *service.Service) error {
+			cli.NameStore(cmd.ErrOrStderr(), output, svc.Name)
+			return r.merge(cmd.Context(), svc)
 		})
 		if err != nil {
 			return err
@@ -67,7 +67,7 @@ liked throughout. If the command is interrupted, run it again; nothing counts tw
 	return cmd
 }
 
-func (r *mergeReport) merge(ctx context.Context, in *service.Installation) (err error) {
+func (r *mergeReport) merge(ctx context.Context, svc *service.Service) (err error) {
 	request := itemmerge.Request{DryRun: r.DryRun}
 	// Resolve the ids twice. The first pass only validates them, so that nothing is stored if either is invalid. The
 	// second pass creates any missing keys.
@@ -75,12 +75,12 @@ func (r *mergeReport) merge(ctx context.Context, in *service.Installation) (err 
 		if err != nil || mode == ids.Create && r.DryRun {
 			break
 		}
-		if request.From, err = in.Item(ctx, mode, r.From); err == nil {
-			request.Into, err = in.Item(ctx, mode, r.Into)
+		if request.From, err = svc.Item(ctx, mode, r.From); err == nil {
+			request.Into, err = svc.Item(ctx, mode, r.Into)
 		}
 	}
 	if err == nil {
-		r.Counters, err = in.MergeItems(ctx, request)
+		r.Counters, err = svc.MergeItems(ctx, request)
 	}
 	const again = "the first item may be deleted and partly moved; run the command again to finish"
 	switch {

@@ -73,7 +73,7 @@ likectl erase resume; a server also resumes it when it starts.`,
 	set.StringVar(&o.Path, "users", "", "the list of users: a `FILE`, - for standard input")
 	set.StringVar(&onError, "on-error", "stop", "what to do at a bad line {stop|skip}")
 	set.BoolVar(&o.DryRun, "dry-run", false, "show the ids and how much would be erased; erase nothing")
-	RateFlag(set, &o.PerSecond)
+	addRateFlag(set, &o.PerSecond)
 	cli.OutputFlag(cmd, &o.Output)
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("on-error",
 		cobra.FixedCompletions([]string{"stop", "skip"}, cobra.ShellCompDirectiveNoFileComp)))
@@ -88,7 +88,7 @@ likectl erase resume; a server also resumes it when it starts.`,
 		if o.Layout, err = layout(); err != nil {
 			return err
 		}
-		if err := CheckRate(o.PerSecond); err != nil {
+		if err := checkRate(o.PerSecond); err != nil {
 			return err
 		}
 		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)

@@ -80,7 +80,7 @@ func read(ctx context.Context, stdin io.Reader, o purgeOptions, text bool) (impo
 	return list, err
 }
 
-func purge(ctx context.Context, errOut io.Writer, o purgeOptions, users []likes.UserID, e *service.Installation) (erase.Summary, error) {
+func purge(ctx context.Context, errOut io.Writer, o purgeOptions, users []likes.UserID, e *service.Service) (erase.Summary, error) {
 	work, err := erase.New(e, erase.Config{Users: users, PerSecond: o.PerSecond}, func(likes.UserID, store.Erasure) error { return nil })
 	if err != nil {
 		return erase.Summary{}, cli.WithCode(cli.Usage, err)
@@ -94,7 +94,7 @@ func purge(ctx context.Context, errOut io.Writer, o purgeOptions, users []likes.
 }
 
 // previewPurge performs a dry run. It counts the rows that would be erased, and the users who are already erased.
-func previewPurge(ctx context.Context, errOut io.Writer, users []likes.UserID, e *service.Installation) (erase.Summary, error) {
+func previewPurge(ctx context.Context, errOut io.Writer, users []likes.UserID, e *service.Service) (erase.Summary, error) {
 	var sum erase.Summary
 	var done atomic.Int64
 	bar := progress.Start(errOut, "users", func() progress.Sample {

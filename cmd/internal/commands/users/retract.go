@@ -58,9 +58,9 @@ It cannot be undone, so check with --dry-run first. If it is interrupted, run it
 		if err := o.complete(cmd); err != nil {
 			return cli.Unchanged(err)
 		}
-		return o.With(cmd.Context(), service.Options{}, func(in *service.Installation) error {
-			cli.NameStore(cmd.ErrOrStderr(), o.output, in.Name)
-			return o.run(cmd.Context(), in, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		return o.With(cmd.Context(), service.Options{}, func(svc *service.Service) error {
+			cli.NameStore(cmd.ErrOrStderr(), o.output, svc.Name)
+			return o.run(cmd.Context(), svc, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		})
 	}
 	return cmd

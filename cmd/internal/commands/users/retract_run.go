@@ -28,18 +28,18 @@ type retractReport struct {
 	MergedInto map[string]string `json:"merged_into,omitempty"`
 }
 
-func (o *options) run(ctx context.Context, in *service.Installation, out, errOut io.Writer) error {
-	if err := o.checkIDs(ctx, in); err != nil {
+func (o *options) run(ctx context.Context, svc *service.Service, out, errOut io.Writer) error {
+	if err := o.checkIDs(ctx, svc); err != nil {
 		return cli.Unchanged(usageerr.Mark(err))
 	}
 	if !o.noWait {
-		if err := in.Barrier(ctx); err != nil {
+		if err := svc.Barrier(ctx); err != nil {
 			return cli.Unchanged(fmt.Errorf("%w; --no-wait takes back the reactions that are already stored", err))
 		}
 	}
-	r, err := o.retract(ctx, in.Moderator, errOut)
+	r, err := o.retract(ctx, svc.Moderator, errOut)
 	if err == nil && !o.noWait && !r.DryRun {
-		err = in.Barrier(ctx)
+		err = svc.Barrier(ctx)
 	}
 	left := fmt.Sprintf("at least %s retracted; run the command again to finish", cli.Count(r.Retracted, "reaction"))
 	if r.DryRun {
@@ -56,14 +56,14 @@ func (o *options) run(ctx context.Context, in *service.Installation, out, errOut
 }
 
 // checkIDs finds a mistake in the flags before the first user is changed.
-func (o *options) checkIDs(ctx context.Context, in *service.Installation) (err error) {
+func (o *options) checkIDs(ctx context.Context, svc *service.Service) (err error) {
 	if o.file == "" && !o.selection.AllUsers {
-		_, err = in.IDs.Parse(ctx, ids.Users, ids.Fresh, o.users...)
+		_, err = svc.IDs.Parse(ctx, ids.Users, ids.Fresh, o.users...)
 	}
 	if err == nil && len(o.users) > 0 {
 		trial := o.selection
 		trial.User, trial.DryRun = o.users[0], true
-		_, err = in.Moderator.Retract(ctx, trial)
+		_, err = svc.Moderator.Retract(ctx, trial)
 	}
 	return err
 }

@@ -15,10 +15,10 @@ import (
 
 // crossStore returns the move between SQLite and Postgres.
 func (h *Host) crossStore(r *migrate.Record) (migrate.Move, error) {
-	serving := h.Serving().Tier
+	serving := h.Serving().Assembly
 	var standby tables.Store
 	if s := h.find(r.Side(r.Serving().Other())); s != nil {
-		standby = s.Tier.Tables()[0]
+		standby = s.Assembly.Tables()[0]
 	} else if r.BothOpen() {
 		return nil, fmt.Errorf("%v is not open", r.Side(r.Serving().Other()))
 	}
@@ -27,22 +27,22 @@ func (h *Host) crossStore(r *migrate.Record) (migrate.Move, error) {
 		if err != nil {
 			return err
 		}
-		t, err := serving.OpenSide(ctx, cfg, r.Side(migrate.Target), service.Options{})
+		a, err := serving.OpenSide(ctx, cfg, r.Side(migrate.Target), service.Options{})
 		if err != nil {
 			return err
 		}
-		if err = f(t.Tables()[0]); err == nil {
-			err = copyRules(ctx, serving, t)
+		if err = f(a.Tables()[0]); err == nil {
+			err = copyRules(ctx, serving, a)
 		}
-		if err == nil && !t.Side.Embedded { // register the current secret, so that tokens stay valid
-			err = t.Postgres[0].ClaimSecret(ctx, datadir.Fingerprint(serving.Secret), true)
+		if err == nil && !a.Side.Embedded { // register the current secret, so that tokens stay valid
+			err = a.Postgres[0].ClaimSecret(ctx, datadir.Fingerprint(serving.Secret), true)
 		}
-		return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+		return errors.Join(err, a.Close(context.WithoutCancel(ctx)))
 	}), nil
 }
 
 // copyRules gives the target of a move the rules that the source has recorded.
-func copyRules(ctx context.Context, from, to *service.Tier) error {
+func copyRules(ctx context.Context, from, to *service.Assembly) error {
 	p, err := profile.Read(ctx, from.Tables()[0])
 	if err != nil {
 		return err
@@ -63,14 +63,14 @@ func (h *Host) takeOver(ctx context.Context, r *migrate.Record, next *Stack) err
 	if !r.Exclusive() || !r.BothOpen() {
 		return nil
 	}
-	if err := migrate.HandOver(ctx, *r, next.Tier.Registry()); err != nil {
+	if err := migrate.HandOver(ctx, *r, next.Assembly.Registry()); err != nil {
 		return err
 	}
-	return migrate.TakeOver(ctx, next.Tier.Tables()[0], func() (tables.Store, error) {
+	return migrate.TakeOver(ctx, next.Assembly.Tables()[0], func() (tables.Store, error) {
 		before, err := h.open(ctx, r, r.Side(r.Serving().Other()))
 		if err != nil {
 			return nil, err
 		}
-		return before.Tier.Tables()[0], copyRules(ctx, before.Tier, next.Tier) // a restart may have changed them
+		return before.Assembly.Tables()[0], copyRules(ctx, before.Assembly, next.Assembly) // a restart may have changed them
 	})
 }

@@ -17,11 +17,11 @@ import (
 
 // openFeed turns on change recording before the stack accepts its first write.
 func (s *Stack) openFeed(ctx context.Context) error {
-	t := s.Tier
-	s.Feed = t.NewFeed()
+	a := s.Assembly
+	s.Feed = a.NewFeed()
 	s.Feed.Instance = service.InstanceName(s.host.Config)
 	s.Feed.Worker = !s.host.Config.Has(config.RoleAPI)
-	s.Feed.Retention = t.Config.Changes.Retention // in a worker, the tier's configuration has the recorded retention
+	s.Feed.Retention = a.Config.Changes.Retention // in a worker, the tier's configuration has the recorded retention
 
 	for _, h := range s.webhooks() {
 		_, err := h.Secrets()
@@ -33,10 +33,10 @@ func (s *Stack) openFeed(ctx context.Context) error {
 		}
 	}
 
-	if t.Placed && t.Side.Embedded == s.host.Serving().Tier.Side.Embedded {
+	if a.ForMigration && a.Side.Embedded == s.host.Serving().Assembly.Side.Embedded {
 		return nil
 	}
-	if t.Placed { // in a migration, the second store records changes if the serving store does
+	if a.ForMigration { // in a migration, the second store records changes if the serving store does
 		on, err := s.host.Serving().Feed.Databases[0].Recording(ctx)
 		if err != nil {
 			return err
@@ -44,13 +44,13 @@ func (s *Stack) openFeed(ctx context.Context) error {
 		return s.Feed.Databases[0].Record(ctx, on, true)
 	}
 
-	if !service.RecordsChanges(s.host.Config) || !t.Stores.Answered() {
+	if !service.RecordsChanges(s.host.Config) || !a.Stores.Answered() {
 		return nil
 	}
 	err := s.Feed.Record(ctx)
 	for _, db := range s.Feed.Databases {
-		if err == nil && !t.Record.Active() { // an empty store may have changed its tier without a migration
-			_, err = db.Mark(ctx, outbox.Use(t.Side.Needs().Registers))
+		if err == nil && !a.Record.Active() { // an empty store may have changed its tier without a migration
+			_, err = db.Mark(ctx, outbox.Use(a.Side.Needs().Registers))
 		}
 	}
 	if errors.Is(err, likes.ErrInvalid) {
@@ -71,25 +71,25 @@ func (s *Stack) webhooks() []changes.Webhook {
 		filter, _ := h.Filter(s.host.Config.Counters) // checked with the configuration
 		return changes.Webhook{
 			URL: h.URL, SecretFile: h.SecretFile, HeadersFile: h.HeadersFile, Filter: filter,
-			MaxBatch: c.WebhookBatch, Timeout: c.WebhookTimeout, Standby: !s.Tier.Stores.Regions.IsHome(),
+			MaxBatch: c.WebhookBatch, Timeout: c.WebhookTimeout, Standby: !s.Assembly.Stores.Regions.IsHome(),
 		}
 	})
 }
 
 func (s *Stack) startFeed(ctx context.Context) {
-	switch regions := s.Tier.Stores.Regions; {
+	switch regions := s.Assembly.Stores.Regions; {
 	case service.RecordsChanges(s.host.Config) && regions != nil:
 		// Restart the feed when the topology changes, because only the home region delivers webhooks.
 		s.Workers.Go(ctx, "change feed", func(ctx context.Context) {
-			regions.EachView(ctx, func(ctx context.Context, _ *tier5.View) { s.Tier.RunFeed(ctx, s.Feed, s.webhooks()) })
+			regions.EachView(ctx, func(ctx context.Context, _ *tier5.View) { s.Assembly.RunFeed(ctx, s.Feed, s.webhooks()) })
 		})
 	case service.RecordsChanges(s.host.Config):
-		s.Workers.Go(ctx, "change feed", func(ctx context.Context) { s.Tier.RunFeed(ctx, s.Feed, s.webhooks()) })
+		s.Workers.Go(ctx, "change feed", func(ctx context.Context) { s.Assembly.RunFeed(ctx, s.Feed, s.webhooks()) })
 	case s.host.Server != nil && s.host.Config.Has(config.RoleAPI): // a worker's file does not decide this
 		s.Workers.Go(ctx, "unused change feed", s.Feed.RemoveIfUnused)
 	}
 	if service.Ranks(s.host.Config) {
-		s.Workers.Go(ctx, "top lists", s.Tier.NewLists(s.Feed).Run)
+		s.Workers.Go(ctx, "top lists", s.Assembly.NewLists(s.Feed).Run)
 	} else if service.RecordsChanges(s.host.Config) {
 		s.Workers.Go(ctx, "unused top lists", func(ctx context.Context) { top.RemoveIfUnused(ctx, s.Feed) })
 	}

@@ -58,26 +58,26 @@ var (
 
 // Describe implements [migrate.Host].
 func (h *Host) Describe() migrate.Member {
-	m := migrate.Member{Tier: h.Serving().Tier.Side.Tier, Aggregates: true, Databases: migrate.DatabasesOf(h.Serving().Tier.Config.Regions...)}
+	m := migrate.Member{Tier: h.Serving().Assembly.Side.Tier, Aggregates: true, Databases: migrate.DatabasesOf(h.Serving().Assembly.Config.Regions...)}
 	m.Rules = h.Serving().rules
 	for _, s := range h.stacks {
-		m.Aggregates = m.Aggregates && (!s.Tier.Side.Needs().Log || s.Tier.Behind != nil)
-		for _, b := range s.Tier.Backends {
+		m.Aggregates = m.Aggregates && (!s.Assembly.Side.Needs().Log || s.Assembly.Behind != nil)
+		for _, b := range s.Assembly.Backends {
 			if !b.Up() {
 				m.Down = b.Name()
 			}
 		}
 	}
-	if waiting := h.Serving().Tier.LocalSpool(); waiting != nil {
+	if waiting := h.Serving().Assembly.LocalSpool(); waiting != nil {
 		m.Spooled = waiting.Len()
-		m.HasSpool = h.Config.Has(config.RoleAPI) && h.Serving().Tier.Side.Needs().Cache
+		m.HasSpool = h.Config.Has(config.RoleAPI) && h.Serving().Assembly.Side.Needs().Cache
 	}
 	return m
 }
 
 // Follow implements [migrate.Host].
 func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
-	h.Serving().Tier.SetMigration(&r)
+	h.Serving().Assembly.SetMigration(&r)
 	wanted := tiermove.OpenSides(h.Config, &r)
 	h.closeUnwanted(ctx, wanted)
 	serving, err := h.open(ctx, &r, wanted[0])
@@ -86,22 +86,22 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	}
 
 	cached := slices.ContainsFunc(wanted, func(s migrate.Side) bool { return s.Needs().Cache && (r.Mixed() || s == wanted[0]) })
-	if err := serving.Tier.SetCached(ctx, cached); err != nil {
+	if err := serving.Assembly.SetCached(ctx, cached); err != nil {
 		return err
 	}
 	if err := h.takeOver(ctx, &r, serving); err != nil {
 		return err
 	}
-	serving.Tier.SetRole(tiermove.Role(&r))
+	serving.Assembly.SetRole(tiermove.Role(&r))
 	if err := h.serve(ctx, serving); err != nil {
 		return err
 	}
 
 	h.closeUnwanted(ctx, wanted)
 	if !wanted[0].Embedded {
-		serving.Tier.SaveHints(&r)
+		serving.Assembly.SaveHints(&r)
 	}
-	if err := h.commitRules(ctx, &r, serving.Tier); err != nil {
+	if err := h.commitRules(ctx, &r, serving.Assembly); err != nil {
 		return err
 	}
 
@@ -109,10 +109,10 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	switch {
 	case len(wanted) > 1:
 		_, err = h.open(ctx, &r, wanted[1])
-	case serving.Tier.Placed && h.Server != nil:
-		err = serving.Tier.RecordProfile(ctx)
-	case serving.Tier.Placed:
-		err = serving.Tier.RecordTier(ctx)
+	case serving.Assembly.ForMigration && h.Server != nil:
+		err = serving.Assembly.RecordProfile(ctx)
+	case serving.Assembly.ForMigration:
+		err = serving.Assembly.RecordTier(ctx)
 	}
 	return err
 }
@@ -123,14 +123,14 @@ func (h *Host) Move(r migrate.Record) (migrate.Move, error) {
 	if r.Exclusive() {
 		return h.crossStore(&r)
 	}
-	open := tables.Map(h.stacks, func(s *Stack) *tiermove.Tier { return s.Tier.AsSide() })
-	return h.Serving().Tier.AsSide().Move(h.Config, &r, open), nil
+	open := tables.Map(h.stacks, func(s *Stack) *tiermove.Tier { return s.Assembly.AsSide() })
+	return h.Serving().Assembly.AsSide().Move(h.Config, &r, open), nil
 }
 
 // Recounting implements [migrate.RecountingHost].
 func (h *Host) Recounting(ctx context.Context) (string, error) {
 	for _, s := range *h.moving.Load() {
-		if progress, err := s.Tier.Recounting(ctx); progress != "" || err != nil {
+		if progress, err := s.Assembly.Recounting(ctx); progress != "" || err != nil {
 			return progress, err
 		}
 	}
@@ -151,11 +151,11 @@ func (h *Host) serve(ctx context.Context, to *Stack) error {
 	if err := h.swap(ctx, to); err != nil {
 		return err
 	}
-	if from != nil && from.Tier.Side.Embedded != to.Tier.Side.Embedded {
-		to.Tier.RecordFolder(ctx)
+	if from != nil && from.Assembly.Side.Embedded != to.Assembly.Side.Embedded {
+		to.Assembly.RecordFolder(ctx)
 	}
 	if from != nil {
-		from.Tier.SetRole(tiers.Standby)
+		from.Assembly.SetRole(tiers.Standby)
 	}
 	if h.Stopping.Load() {
 		to.Health.Stopping()
@@ -170,14 +170,14 @@ func (h *Host) serve(ctx context.Context, to *Stack) error {
 // forgetCatalog clears the caches of visibility settings and text ids. While s was the standby, these caches missed the
 // changes that were made through the serving tier.
 func (s *Stack) forgetCatalog() {
-	s.Tier.Journal.Touch(journal.All)
+	s.Assembly.Journal.Touch(journal.All)
 	s.Visibility.ForgetItem(likes.Item{}) // also drops the cached fact that no item is restricted
 }
 
 // closeUnwanted closes every stack that is neither serving nor one of the given sides.
 func (h *Host) closeUnwanted(ctx context.Context, wanted []migrate.Side) {
 	h.stacks = slices.DeleteFunc(h.stacks, func(s *Stack) bool {
-		if s == h.Serving() || slices.ContainsFunc(wanted, s.Tier.Side.Same) {
+		if s == h.Serving() || slices.ContainsFunc(wanted, s.Assembly.Side.Same) {
 			return false
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.Config.Stop)
@@ -189,7 +189,7 @@ func (h *Host) closeUnwanted(ctx context.Context, wanted []migrate.Side) {
 
 // find returns the open stack that runs the given side of the migration, or nil.
 func (h *Host) find(side migrate.Side) *Stack {
-	if i := slices.IndexFunc(h.stacks, func(s *Stack) bool { return s.Tier.Side.Same(side) }); i >= 0 {
+	if i := slices.IndexFunc(h.stacks, func(s *Stack) bool { return s.Assembly.Side.Same(side) }); i >= 0 {
 		return h.stacks[i]
 	}
 	return nil
@@ -226,22 +226,22 @@ func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 	if err != nil {
 		return nil, err
 	}
-	serving := h.Serving().Tier
+	serving := h.Serving().Assembly
 	if cfg, err = h.withRules(cfg, r, side); err != nil {
 		return nil, err
 	}
 	// A move between SQLite and Postgres copies the item types, so that move does not register them here.
-	t, err := serving.OpenSide(ctx, cfg, side, service.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()})
+	a, err := serving.OpenSide(ctx, cfg, side, service.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()})
 	if err == nil && side.Embedded == serving.Side.Embedded {
-		t, err = t.OrClose(ctx, tiermove.CheckSameService(ctx, t.Registry(), r))
+		a, err = a.OrClose(ctx, tiermove.CheckSameService(ctx, a.Registry(), r))
 	}
 	if err != nil {
 		return nil, err
 	}
 	if !r.Committed() {
-		t.Base = h.base
+		a.Base = h.base
 	}
-	return h.newStack(ctx, t)
+	return h.newStack(ctx, a)
 }
 
 // close stops the workers of all stacks, and then closes the stacks.
@@ -258,7 +258,7 @@ func (h *Host) close(ctx context.Context) (err error) {
 // registry forwards each call to the registry of the stack that currently serves.
 type registry struct{ h *Host }
 
-func (r registry) now() migrate.Registry { return r.h.Serving().Tier.Registry() }
+func (r registry) now() migrate.Registry { return r.h.Serving().Assembly.Registry() }
 
 func (r registry) LoadMigration(ctx context.Context) ([]byte, error) {
 	return r.now().LoadMigration(ctx)

@@ -40,8 +40,8 @@ func (s *Stack) awaitJoin(ctx context.Context) {
 func (c *joinCheck) step(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, warmUp)
 	defer cancel()
-	t := c.stack.Tier
-	isNew, err := regionsync.IsNew(ctx, t.Region())
+	a := c.stack.Assembly
+	isNew, err := regionsync.IsNew(ctx, a.Region())
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (c *joinCheck) step(ctx context.Context) error {
 		c.holdBack()
 	}
 
-	left, err := regionsync.Uncounted(ctx, t.Region())
+	left, err := regionsync.Uncounted(ctx, a.Region())
 	if errors.Is(err, regionsync.ErrGap) {
 		if !c.reportedGap {
 			c.holdBack()
@@ -66,8 +66,8 @@ func (c *joinCheck) step(ctx context.Context) error {
 	if !c.heldBack {
 		return lifecycle.ErrDone
 	}
-	if t.FilterSize != nil {
-		if _, bytes := t.FilterSize(); bytes == 0 {
+	if a.FilterSize != nil {
+		if _, bytes := a.FilterSize(); bytes == 0 {
 			return nil
 		}
 	}

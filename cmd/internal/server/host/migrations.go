@@ -16,10 +16,10 @@ import (
 
 // Start begins to serve tier t, and takes ownership of it. The host then follows migrations until the caller closes the
 // given [lifecycle.Stack].
-func (h *Host) Start(ctx context.Context, t *service.Tier, opened *lifecycle.Stack) error {
-	t.SetMigration(&t.Record)
-	h.base = t.Base
-	first, err := h.newStack(ctx, t)
+func (h *Host) Start(ctx context.Context, a *service.Assembly, opened *lifecycle.Stack) error {
+	a.SetMigration(&a.Record)
+	h.base = a.Base
+	first, err := h.newStack(ctx, a)
 	if err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (h *Host) Start(ctx context.Context, t *service.Tier, opened *lifecycle.Sta
 		return err
 	}
 	h.Node = migrate.NewNode(service.InstanceName(h.Config), registry{h}, h, h.Log)
-	if t.Stores.Answered() {
+	if a.Stores.Answered() {
 		if err := h.Node.Join(ctx); err != nil {
 			h.Log.Warn("this instance is not listed for migrations yet", "error", err)
 		}
@@ -44,17 +44,17 @@ func (h *Host) Migrate(ctx context.Context, q migrate.Request) (migrate.Status, 
 	if q.Execute {
 		defer h.Node.Wake()
 	}
-	return tiermove.Control(h.Config, registry{h}, h.Serving().Tier.AsSide()).Do(ctx, q)
+	return tiermove.Control(h.Config, registry{h}, h.Serving().Assembly.AsSide()).Do(ctx, q)
 }
 
 // StandIn lets a command carry out a migration itself if no instance is registered, and reports whether that is the case.
 // The command then acts as an instance without listeners until the installation is closed. Meanwhile, the caller may use
 // only the installation's Migrate and Close functions.
-func StandIn(ctx context.Context, cfg config.Config, in *service.Installation) (alone bool, err error) {
-	if in.Tier == nil {
+func StandIn(ctx context.Context, cfg config.Config, svc *service.Service) (alone bool, err error) {
+	if svc.Assembly == nil {
 		return false, nil
 	}
-	status, err := in.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
+	status, err := svc.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
 	if err == nil && len(status.Instances) > 0 && status.Record.Active() && migrate.CrossesStores(status.Record.Route) {
 		err = usageerr.Mark(tiermove.NeedsAdmin(cfg))
 	}
@@ -63,36 +63,36 @@ func StandIn(ctx context.Context, cfg config.Config, in *service.Installation) (
 	}
 
 	// Close the tier, in order to open it again as an aggregator.
-	if err := in.Close(ctx); err != nil {
+	if err := svc.Close(ctx); err != nil {
 		return false, err
 	}
-	if in.Tier.Side.Embedded && !status.Record.Active() { // a migration under way drains its tiers itself
-		if err := service.ApplyBacklog(ctx, in.Tier.Config); err != nil {
+	if svc.Assembly.Side.Embedded && !status.Record.Active() { // a migration under way drains its tiers itself
+		if err := service.ApplyBacklog(ctx, svc.Assembly.Config); err != nil {
 			return false, fmt.Errorf("the data folder's backlog cannot be applied; it is kept, and no migration was started: %w", err)
 		}
 	}
 
 	// Use the recorded rules. The tier and the regions, too, may have come from the data folder.
-	serving := in.Tier.Config
-	if !in.Tier.Side.Embedded && !serving.Needs().Regions {
+	serving := svc.Assembly.Config
+	if !svc.Assembly.Side.Embedded && !serving.Needs().Regions {
 		serving = serving.WithBackends(cfg)
 	}
 	serving.Roles = []string{config.RoleAggregator}
-	t, err := service.OpenTier(ctx, serving, service.Options{Serve: true})
+	a, err := service.Assemble(ctx, serving, service.Options{Serve: true})
 	if err != nil {
 		return false, err
 	}
 
 	// Start a host, which takes over the installation's Migrate and Close.
 	h := &Host{Config: serving, Log: service.Quiet(), RegionMetrics: sync.OnceValue(telemetry.New().Regions)}
-	if t.Side.Embedded {
-		h.Config = t.MigrationConfig(cfg)
+	if a.Side.Embedded {
+		h.Config = a.MigrationConfig(cfg)
 	}
-	if t.Stores.Spool != nil {
-		t.Stores.Spool.ResolveWith(t.Codec.Resolver)
+	if a.Stores.Spool != nil {
+		a.Stores.Spool.ResolveWith(a.Codec.Resolver)
 	}
 	opened := new(lifecycle.Stack)
-	in.Migrate = h.Migrate
-	in.Close = func(ctx context.Context) error { return opened.Close(ctx, h.Log) }
-	return true, h.Start(ctx, t, opened)
+	svc.Migrate = h.Migrate
+	svc.Close = func(ctx context.Context) error { return opened.Close(ctx, h.Log) }
+	return true, h.Start(ctx, a, opened)
 }

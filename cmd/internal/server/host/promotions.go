@@ -27,7 +27,7 @@ type catalogCheck struct {
 // CheckCatalog fails from the moment that this process learns of a promotion that its region has missed, until the region
 // has the new catalog. In the old one, deleted and private items may still be public.
 func (s *Stack) CheckCatalog(ctx context.Context) error {
-	c, regions := &s.catalog, s.Tier.Stores.Regions
+	c, regions := &s.catalog, s.Assembly.Stores.Regions
 	if regions.IsHome() || regions.View().Epoch <= c.passed.Load() {
 		return nil
 	}
@@ -41,12 +41,12 @@ func (s *Stack) CheckCatalog(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.host.Config.HTTP.RequestTimeout)
 	defer cancel()
-	if missed, err := regionsync.MissedPromotion(ctx, s.Tier.Region(), v.Topology); missed || err != nil {
+	if missed, err := regionsync.MissedPromotion(ctx, s.Assembly.Region(), v.Topology); missed || err != nil {
 		c.failed = time.Now()
 		return errOldCatalog
 	}
 	if !c.failed.IsZero() { // the caches may not have seen the last copied rows
-		s.Tier.Journal.Touch(journal.All)
+		s.Assembly.Journal.Touch(journal.All)
 		s.Visibility.ForgetItem(likes.Item{})
 	}
 	c.failed = time.Time{}
@@ -65,7 +65,7 @@ func (s *Stack) followPromotions(ctx context.Context) {
 			s.pauseForCatalog(ctx, nil)
 			s.addWarmUps(-1)
 		}
-		s.Tier.Stores.Regions.EachView(ctx, s.pauseForCatalog)
+		s.Assembly.Stores.Regions.EachView(ctx, s.pauseForCatalog)
 	})
 }
 

@@ -21,7 +21,7 @@ func (h *Host) withRules(cfg config.Config, r *migrate.Record, side migrate.Side
 }
 
 // commitRules makes the target's restrictions the service's own, once no rollback is possible.
-func (h *Host) commitRules(ctx context.Context, r *migrate.Record, serving *service.Tier) error {
+func (h *Host) commitRules(ctx context.Context, r *migrate.Record, serving *service.Assembly) error {
 	if !r.Committed() {
 		return nil
 	}

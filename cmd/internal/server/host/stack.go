@@ -21,10 +21,10 @@ import (
 
 // Stack is a tier together with its HTTP handlers. A host normally has one stack, and two during a migration.
 type Stack struct {
-	Tier   *service.Tier
-	Ladder *breaker.Monitor
-	Health *httpapi.Health
-	Feed   *changes.Feed
+	Assembly *service.Assembly
+	Monitor  *breaker.Monitor
+	Health   *httpapi.Health
+	Feed     *changes.Feed
 	// The [Server] sets the next four fields. API and Visibility stay nil in an instance without the API role.
 	API        *httpapi.API
 	Visibility *visibility.Guard
@@ -44,17 +44,17 @@ type Stack struct {
 }
 
 // newStack builds a stack and takes ownership of its tier. The tier's secret must be loaded.
-func (h *Host) newStack(ctx context.Context, t *service.Tier) (s *Stack, err error) {
-	s = &Stack{Tier: t, host: h, rules: t.RulesDigest()}
-	s.Opened.Push("tier", t.Close)
-	if s.Ladder, err = t.StartProbes(ctx, h.Log); err == nil {
-		s.Health = httpapi.NewHealth(h.Log, s.Ladder)
+func (h *Host) newStack(ctx context.Context, a *service.Assembly) (s *Stack, err error) {
+	s = &Stack{Assembly: a, host: h, rules: a.RulesDigest()}
+	s.Opened.Push("tier", a.Close)
+	if s.Monitor, err = a.StartProbes(ctx, h.Log); err == nil {
+		s.Health = httpapi.NewHealth(h.Log, s.Monitor)
 		err = s.openFeed(ctx)
 	}
-	if err == nil && t.Config.Needs().Regions {
-		t.StartRegionWorkers(ctx, h.RegionMetrics(), s.Health.Stopping)
-		if t.Config.Embedded && t.Config.Region == t.Config.Home() {
-			err = t.StartEmbedded(ctx, h.Server)
+	if err == nil && a.Config.Needs().Regions {
+		a.StartRegionWorkers(ctx, h.RegionMetrics(), s.Health.Stopping)
+		if a.Config.Embedded && a.Config.Region == a.Config.Home() {
+			err = a.StartEmbedded(ctx, h.Server)
 		}
 		if err == nil && h.Config.Has(config.RoleAPI) {
 			s.awaitJoin(ctx)
@@ -67,7 +67,7 @@ func (h *Host) newStack(ctx context.Context, t *service.Tier) (s *Stack, err err
 	if err != nil {
 		return nil, errors.Join(err, s.close(context.WithoutCancel(ctx)))
 	}
-	if s.API != nil && t.Stores.Regions != nil {
+	if s.API != nil && a.Stores.Regions != nil {
 		s.followPromotions(ctx)
 	}
 	return s, nil
@@ -107,7 +107,7 @@ func (s *Stack) awaitCatalog(ctx context.Context) (outdated bool) {
 	ctx, cancel := context.WithTimeout(ctx, warmUp)
 	defer cancel()
 	for {
-		if now, err := regionsync.Outdated(ctx, s.Tier.Region()); err == nil {
+		if now, err := regionsync.Outdated(ctx, s.Assembly.Region()); err == nil {
 			outdated = now
 		}
 		if !outdated || retry.Sleep(ctx, 100*time.Millisecond) != nil {
@@ -122,27 +122,27 @@ func (s *Stack) close(ctx context.Context) error {
 
 // Ready returns nil if all backends are up and counts are fresh.
 func (s *Stack) Ready(ctx context.Context) error {
-	t := s.Tier
-	for _, b := range t.Backends {
+	a := s.Assembly
+	for _, b := range a.Backends {
 		if !b.Up() {
 			return b.Err()
 		}
 	}
-	if t.Stores.Cache != nil {
-		if err := t.Stores.Cache.Ping(ctx); err != nil {
+	if a.Stores.Cache != nil {
+		if err := a.Stores.Cache.Ping(ctx); err != nil {
 			return err
 		}
 	}
-	if t.Stores.Log != nil {
-		if err := t.Stores.Log.Ping(ctx); err != nil {
+	if a.Stores.Log != nil {
+		if err := a.Stores.Log.Ping(ctx); err != nil {
 			return err
 		}
 	}
-	if t.Held != nil && t.Held() == 0 {
+	if a.Held != nil && a.Held() == 0 {
 		return errors.New("it has no instance id yet")
 	}
 	// Use a new item id each time, so that the count cannot come from a cache.
-	count := t.Service.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: likes.ItemID(time.Now().UnixMicro())}}, nil)[0]
+	count := a.Service.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: likes.ItemID(time.Now().UnixMicro())}}, nil)[0]
 	if count.Err == nil && count.Source == likes.FromStale {
 		return errors.New("its counts are behind the log")
 	}

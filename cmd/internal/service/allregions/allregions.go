@@ -28,7 +28,7 @@ type Regions struct {
 	// Topology is the newest topology among the reachable regions.
 	tier5.Topology
 	cfg     config.Config
-	reached map[string]*service.Tier
+	reached map[string]*service.Assembly
 	failed  map[string]error
 	opened  lifecycle.Stack
 }
@@ -39,7 +39,7 @@ const reachTimeout = 20 * time.Second
 // With opens the databases of all reachable regions, runs the callback, and closes the databases. If the regions are
 // embedded, With starts them in this process. In that case it fails if a server is using the data folder.
 func With(ctx context.Context, cfg config.Config, do func(*Regions) error) (err error) {
-	a := &Regions{cfg: cfg, reached: map[string]*service.Tier{}, failed: map[string]error{}}
+	a := &Regions{cfg: cfg, reached: map[string]*service.Assembly{}, failed: map[string]error{}}
 	if cfg.Embedded || len(cfg.Regions) == 0 {
 		err = a.runEmbedded(ctx)
 	} else {
@@ -64,8 +64,8 @@ func (a *Regions) Name() string {
 }
 
 func (a *Regions) nameOf(region string) string {
-	if t := a.reached[region]; t != nil {
-		return region + ": " + t.StoreName()
+	if opened := a.reached[region]; opened != nil {
+		return region + ": " + opened.StoreName()
 	}
 	return region + ": out of reach"
 }
@@ -77,19 +77,19 @@ func (a *Regions) runEmbedded(ctx context.Context) error {
 	if a.cfg.Postgres.DSN != "" || service.RequireStore(a.cfg) != nil {
 		return ErrNoRegions
 	}
-	t, err := service.OpenTier(ctx, a.cfg, service.Options{})
+	region, err := service.Assemble(ctx, a.cfg, service.Options{})
 	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
 		return usageerr.Errorf("a server is using the data folder %s; stop it first; nothing was changed", a.cfg.Data)
 	} else if err != nil {
 		return err
 	}
-	a.opened.Push("regions", t.Close)
-	if t.EmbeddedRegions() == nil {
+	a.opened.Push("regions", region.Close)
+	if region.EmbeddedRegions() == nil {
 		return ErrNoRegions
 	}
-	a.cfg, a.Topology = t.Config, t.Stores.Regions.View().Topology
-	for _, r := range t.EmbeddedRegions() {
-		a.reached[r.Config.Region] = r.Tier
+	a.cfg, a.Topology = region.Config, region.Stores.Regions.View().Topology
+	for _, r := range region.EmbeddedRegions() {
+		a.reached[r.Config.Region] = r.Assembly
 	}
 	return nil
 }
@@ -132,8 +132,8 @@ func (a *Regions) reach(ctx context.Context, name string) error {
 // Whole returns the stores of a region, after opening its log and its edge store. It fails unless the configured topic
 // is the region's only one.
 func (a *Regions) Whole(ctx context.Context, name string) (*tier5.Stores, error) {
-	if t := a.reached[name]; t != nil && !a.cfg.Embedded {
-		switch r, err := migrate.Load(ctx, t.Registry()); {
+	if region := a.reached[name]; region != nil && !a.cfg.Embedded {
+		switch r, err := migrate.Load(ctx, region.Registry()); {
 		case err != nil:
 			return nil, err
 		case r.Active() && r.Repartitions():
@@ -146,21 +146,21 @@ func (a *Regions) Whole(ctx context.Context, name string) (*tier5.Stores, error)
 }
 
 func (a *Regions) addStores(ctx context.Context, name string) (*tier5.Stores, error) {
-	t := a.reached[name]
-	if t == nil {
+	region := a.reached[name]
+	if region == nil {
 		return nil, cmp.Or(a.failed[name], usageerr.Errorf("%q is not one of the regions %v", name, a.Regions))
 	}
-	err := t.AddStores(ctx, tiermove.WithLog)
-	return t.Region(), err
+	err := region.AddStores(ctx, tiermove.WithLog)
+	return region.Region(), err
 }
 
 // home returns the home region's databases. If they have no topology yet, it stores a.Topology there.
 func (a *Regions) home(ctx context.Context) (*tier5.Stores, error) {
-	t := a.reached[a.Home]
-	if t == nil {
+	region := a.reached[a.Home]
+	if region == nil {
 		return nil, fmt.Errorf("the home region is out of reach; if it is lost, run `likectl regions promote NAME --lost` first: %w", a.failed[a.Home])
 	}
-	home := t.Region()
+	home := region.Region()
 	_, err := home.Adopt(ctx, a.Topology)
 	return home, err
 }
@@ -172,8 +172,8 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 	if name == "" || (name == a.Home && a.Epoch == 0) {
 		return j, usageerr.Errorf("name the region that joins with --region; %s is the home region, which the others join", a.Home)
 	}
-	if t := a.reached[name]; t != nil {
-		if j.Already, err = regionsync.HasJoined(ctx, t.Region()); j.Already || err != nil {
+	if region := a.reached[name]; region != nil {
+		if j.Already, err = regionsync.HasJoined(ctx, region.Region()); j.Already || err != nil {
 			return j, err
 		}
 	}
@@ -231,14 +231,14 @@ func (a *Regions) Promote(ctx context.Context, name string, lost, execute bool) 
 		return out, cmp.Or(err, usageerr.Errorf("region %s has not joined yet; nothing was changed", name))
 	}
 	for _, region := range a.Regions {
-		t := a.reached[region]
-		if t == nil {
+		opened := a.reached[region]
+		if opened == nil {
 			continue
 		}
-		if r, err := migrate.Load(ctx, t.Registry()); region == a.Home && (err != nil || r.Active()) {
+		if r, err := migrate.Load(ctx, opened.Registry()); region == a.Home && (err != nil || r.Active()) {
 			return out, cmp.Or(err, usageerr.Errorf("a migration is under way; finish it or roll it back first; nothing was changed"))
 		}
-		p.Regions = append(p.Regions, t.Region())
+		p.Regions = append(p.Regions, opened.Region())
 	}
 	return p.Run(ctx)
 }

@@ -68,8 +68,8 @@ func checkLayout(ctx context.Context, l tables.Layout, all []*postgres.Store) (e
 	if l.Version == 0 && Answered(all[0]) {
 		l, err = tables.LayoutOf(ctx, all[0].Tables())
 	}
-	if l.Home.Clusters() > len(all) {
-		return usageerr.Errorf("items and text ids are in %d databases: give a configuration that lists them all; nothing was changed", l.Home.Clusters())
+	if l.Home.Databases() > len(all) {
+		return usageerr.Errorf("items and text ids are in %d databases: give a configuration that lists them all; nothing was changed", l.Home.Databases())
 	}
 	return err
 }
@@ -81,7 +81,7 @@ func RequireSingleDatabase(ctx context.Context, db *postgres.Store) error {
 	if err != nil {
 		return err
 	}
-	if n := m.Home.Clusters(); m.Version > 0 && n > 1 {
+	if n := m.Home.Databases(); m.Version > 0 && n > 1 {
 		return usageerr.Errorf("%v is one of %d databases of tier 3: give the service's configuration with -c; nothing was changed", db, n)
 	}
 	return nil

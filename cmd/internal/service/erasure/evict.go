@@ -17,13 +17,13 @@ func (d *Copies) SweepRedis(ctx context.Context) error {
 
 // EvictTallies ends the cached views and other tallies of the keys' items.
 func (d *Copies) EvictTallies(ctx context.Context, keys []store.Key) error {
-	var tallies []store.CellKey
+	var tallies []store.CacheKey
 	for _, counter := range d.Counters().All() {
 		if !counter.IsTally() {
 			continue
 		}
 		for _, k := range keys {
-			tallies = append(tallies, store.CellKey{Counter: counter, Item: k.Item})
+			tallies = append(tallies, store.CacheKey{Counter: counter, Item: k.Item})
 		}
 	}
 	tallies = slices.Compact(tallies)

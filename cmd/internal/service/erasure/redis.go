@@ -31,7 +31,7 @@ func (r *Redis) open(ctx context.Context) (_ *redis.Store, err error) {
 }
 
 // Evict implements [derived.Cache].
-func (r *Redis) Evict(ctx context.Context, prefixes []string, keys []store.CellKey) error {
+func (r *Redis) Evict(ctx context.Context, prefixes []string, keys []store.CacheKey) error {
 	cache, err := r.open(ctx)
 	if err != nil {
 		return err

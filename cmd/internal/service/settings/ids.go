@@ -28,7 +28,7 @@ func HasNames(ctx context.Context, db tables.Reader, kind ids.Kind) (bool, error
 
 // uses reports whether any stored data refers to an id of the given kind (user or item).
 func (d *Databases) uses(ctx context.Context, kind ids.Kind) (bool, error) {
-	if d.Config.Region != d.Config.Home() || d.Placed { // a copy may receive rows before their text ids
+	if d.Config.Region != d.Config.Home() || d.ForMigration { // a copy may receive rows before their text ids
 		return false, nil
 	}
 	for n, db := range d.Tables() {

@@ -26,8 +26,8 @@ import (
 type Databases struct {
 	Config config.Config
 	Stores tiers.Stores
-	// Placed is set if the store was opened for a migration, which may still be copying data into it.
-	Placed bool
+	// ForMigration is set if the store was opened for a migration, which may still be copying data into it.
+	ForMigration bool
 
 	counters atomic.Pointer[likes.CounterNames]
 }

@@ -185,7 +185,7 @@ func TestWhatIsOnItsWayHidesNoLoss(t *testing.T) {
 	s.stores.Slots, err = shard.Even(2)
 	require.NoError(t, err)
 	item := int64(1)
-	for s.stores.Slots.Cluster(edge(1, item).Item) != 0 {
+	for s.stores.Slots.Database(edge(1, item).Item) != 0 {
 		item++
 	}
 	s.append(time.Now(), like(1, item))

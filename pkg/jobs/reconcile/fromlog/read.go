@@ -120,7 +120,7 @@ func (p *pass) take(r *store.Record) {
 		p.add(func(sum *Summary) { sum.Unreadable++ })
 		return
 	}
-	if c := p.Slots.Cluster(item); r.Offset < p.next[c] {
+	if c := p.Slots.Database(item); r.Offset < p.next[c] {
 		p.ops[c] = append(p.ops[c], op{m, r.Offset, r.Time})
 	}
 }

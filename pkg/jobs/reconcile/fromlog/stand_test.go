@@ -124,7 +124,7 @@ func (s *stand) apply() {
 }
 
 func (s *stand) aggregate(ctx context.Context, parts, most int) error {
-	shares, err := s.db.Lease(ctx, store.LeaseAsk{Topic: topic, Partitions: parts, Member: "a", Life: time.Minute})
+	shares, err := s.db.Lease(ctx, store.LeaseAsk{Topic: topic, Partitions: parts, Member: "a", TTL: time.Minute})
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (s *stand) aggregate(ctx context.Context, parts, most int) error {
 				}
 			}
 			_, err := s.db.CommitWindow(ctx, store.Window{
-				Topic: topic, Life: time.Minute, Writes: folder.Replay(ops), Adds: tally.Fold(adds, time.Now()),
+				Topic: topic, TTL: time.Minute, Writes: folder.Replay(ops), Adds: tally.Fold(adds, time.Now()),
 				Advances: []store.Advance{{Partition: share.Partition, Epoch: share.Epoch, From: share.Next, To: to}},
 			})
 			if err != nil {

@@ -24,7 +24,7 @@ type Store interface {
 	store.Catalog
 	store.Owner
 	store.ItemTypes
-	store.People
+	store.Users
 	store.CatalogWriter
 	store.Eraser
 	changes.Database

@@ -25,8 +25,8 @@ func Probes(c kafka.Config) kafka.Config {
 	return c
 }
 
-// Beat appends a heartbeat to a region's probe topic.
-func Beat(ctx context.Context, region string, log store.Log) error {
+// Heartbeat appends a heartbeat to a region's probe topic.
+func Heartbeat(ctx context.Context, region string, log store.Log) error {
 	return send(ctx, region, log, "heartbeat")
 }
 

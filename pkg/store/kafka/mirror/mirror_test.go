@@ -105,20 +105,20 @@ func TestLagGrowsWhileTheMirrorIsDownAndAForwarderResumes(t *testing.T) {
 		m, flow := mirror.NewMonitor(b, []string{"a"}), mirror.NewForwarder("a", a, nil, b)
 		background(t, m.Run)
 		stop := background(t, flow.Run)
-		beat := func(n int) {
+		heartbeat := func(n int) {
 			for range n {
 				time.Sleep(time.Second)
-				require.NoError(t, mirror.Beat(t.Context(), "a", a))
+				require.NoError(t, mirror.Heartbeat(t.Context(), "a", a))
 			}
 			time.Sleep(time.Millisecond)
 		}
-		beat(5)
+		heartbeat(5)
 		require.Less(t, m.Lag("a"), time.Second)
 		stop()
-		beat(60)
+		heartbeat(60)
 		require.GreaterOrEqual(t, m.Lag("a"), time.Minute)
 		background(t, mirror.NewForwarder("a", a, flow.Offsets(), b).Run)
-		beat(1)
+		heartbeat(1)
 		require.Less(t, m.Lag("a"), time.Second)
 		require.Len(t, b.Records(0), 66, "each heartbeat once")
 	})

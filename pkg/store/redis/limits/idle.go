@@ -16,11 +16,11 @@ import (
 // would, at a third of its cost. If the key exists after all, the script decides in a second round trip.
 
 const (
-	// maxIdleLife is the longest life of a key for which SET NX is tried. Another instance is likely to have set a key that
+	// maxIdleTTL is the longest life of a key for which SET NX is tried. Another instance is likely to have set a key that
 	// lives longer.
-	maxIdleLife = 2 * time.Second
-	// clockLife is how long a reading of a node's clock is used.
-	clockLife = time.Second
+	maxIdleTTL = 2 * time.Second
+	// clockTTL is how long a reading of a node's clock is used.
+	clockTTL = time.Second
 )
 
 // idleKeys predicts which keys Redis lacks, and tells the time there.
@@ -69,7 +69,7 @@ func (k *idleKeys) claim(ctx context.Context, o *op, now time.Time) (_ *redis.Cm
 	}
 	found, _ := k.clocks.Load(k.node(ctx, o.key))
 	clock, _ := found.(*reading)
-	if clock == nil || now.Sub(clock.asked) > clockLife {
+	if clock == nil || now.Sub(clock.asked) > clockTTL {
 		return nil, u
 	}
 	state := strconv.AppendInt(make([]byte, 0, 64), clock.micros+now.Sub(clock.asked).Microseconds(), 10)
@@ -84,7 +84,7 @@ func (k *idleKeys) claim(ctx context.Context, o *op, now time.Time) (_ *redis.Cm
 		}
 		u.Windows[i], life = w, max(life, w.Reset)
 	}
-	if life > maxIdleLife {
+	if life > maxIdleTTL {
 		return nil, u
 	}
 	u.Allowed = true

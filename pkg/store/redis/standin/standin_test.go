@@ -28,15 +28,15 @@ func TestItHoldsCells(t *testing.T) {
 	cells, err := redis.Open(t.Context(), c)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, cells.Close()) }()
-	keys := []store.CellKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}
-	values := []store.CellValue{{Epoch: 1, Version: 7, N: 3}}
-	errs, got := make([]error, 1), make([]store.Cell, 1)
-	cells.Mark(t.Context(), store.MarkID{1}, keys, errs)
+	keys := []store.CacheKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}
+	values := []store.CacheValue{{Epoch: 1, Version: 7, N: 3}}
+	errs, got := make([]error, 1), make([]store.CacheEntry, 1)
+	cells.TakeLeases(t.Context(), store.LeaseID{1}, keys, errs)
 	require.NoError(t, errs[0])
-	cells.Put(t.Context(), store.MarkID{1}, keys, values, errs)
+	cells.Put(t.Context(), store.LeaseID{1}, keys, values, errs)
 	require.NoError(t, errs[0])
 	cells.Get(t.Context(), keys, got)
-	require.Equal(t, store.Cell{CellValue: values[0], Present: true}, got[0])
+	require.Equal(t, store.CacheEntry{CacheValue: values[0], Present: true}, got[0])
 	require.Eventually(t, func() bool {
 		cells.Get(t.Context(), keys, got)
 		return !got[0].Present

@@ -73,7 +73,7 @@ func (s *Store) AuditItem(ctx context.Context, keys []store.Key) (store.Audit, e
 	audits := make([]store.Audit, len(s.dbs))
 	errs := runConcurrently(len(parts), func(i int) (err error) {
 		p := parts[i]
-		audits[p.cluster], err = s.dbs[p.cluster].AuditItem(ctx, pick(p, keys))
+		audits[p.database], err = s.dbs[p.database].AuditItem(ctx, pick(p, keys))
 		return err
 	})
 	if err := s.readError(parts, errs); err != nil {

@@ -162,7 +162,7 @@ func (s *Store) LeaveInstance(ctx context.Context, holder string) error {
 	return s.dbs[0].LeaveInstance(ctx, holder)
 }
 
-// Turn implements [store.Turns] in database 0.
-func (s *Store) Turn(ctx context.Context, name string, every time.Duration) (bool, error) {
-	return s.dbs[0].Turn(ctx, name, every)
+// LockRound implements [store.JobLocks] in database 0.
+func (s *Store) LockRound(ctx context.Context, name string, every time.Duration) (bool, error) {
+	return s.dbs[0].LockRound(ctx, name, every)
 }

@@ -23,10 +23,10 @@ type DB interface {
 	store.ItemTypes
 	store.Catalog
 	store.Owner
-	store.People
+	store.Users
 	store.Merges
 	store.DirtyLog
-	store.Turns
+	store.JobLocks
 	store.Instances
 	store.Sampler
 	store.WriteProber
@@ -55,7 +55,7 @@ type Store struct {
 var _ DB = (*Store)(nil)
 
 // New returns a store that divides the items among dbs according to m. The caller must close the databases. New returns
-// ErrInvalid if m refers to a missing database, or if there are more than [shard.MaxClusters] databases. The id of a
+// ErrInvalid if m refers to a missing database, or if there are more than [shard.MaxDatabases] databases. The id of a
 // dirty row cannot encode a higher database number.
 //
 // Erased users are recognized by a keyed hash of their id, so New also returns ErrInvalid if the databases have different
@@ -65,11 +65,11 @@ func New(m shard.Map, dbs []Member) (*Store, error) { return Following(slots.Sta
 
 // Following is like New, but follows the slot map as slots move between the databases.
 func Following(f *slots.Follower, dbs []Member) (*Store, error) {
-	if n := len(dbs); n < 1 || n > shard.MaxClusters {
-		return nil, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", n, shard.MaxClusters)
+	if n := len(dbs); n < 1 || n > shard.MaxDatabases {
+		return nil, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", n, shard.MaxDatabases)
 	}
 	home := &f.Map().Home
-	if n := home.Clusters(); n > len(dbs) {
+	if n := home.Databases(); n > len(dbs) {
 		return nil, likes.Errorf(likes.ErrInvalid, "slots are given to %d databases and there are %d: their items could not be liked", n, len(dbs))
 	}
 	var first store.UserHash
@@ -108,15 +108,15 @@ func (s *Store) String() string {
 }
 
 // dbOf returns the database that has an item.
-func (s *Store) dbOf(item likes.Item) DB { return s.dbs[s.slots.Cluster(item)] }
+func (s *Store) dbOf(item likes.Item) DB { return s.dbs[s.slots.Database(item)] }
 
 // owns reports whether a database owns an item.
-func (s *Store) owns(cluster int, item likes.Item) bool { return s.slots.Cluster(item) == cluster }
+func (s *Store) owns(cluster int, item likes.Item) bool { return s.slots.Database(item) == cluster }
 
 // part holds the indexes of a call's arguments that belong to one database.
 type part struct {
-	cluster int
-	at      []int
+	database int
+	at       []int
 }
 
 // divide groups n arguments by database, keeping their order within each group.
@@ -124,7 +124,7 @@ func (s *Store) divide(n int, item func(i int) likes.Item) []part {
 	by := make([]part, len(s.dbs))
 	used := 0
 	for i := range n {
-		p := &by[s.slots.Cluster(item(i))]
+		p := &by[s.slots.Database(item(i))]
 		if p.at == nil {
 			used++
 		}
@@ -194,5 +194,5 @@ func (s *Store) wrapDBError(c int, err error) error {
 // so every other unfinished database loses at least its last row.
 func (s *Store) limitPerDB(limit int) int { return (limit + len(s.dbs) - 1) / len(s.dbs) }
 
-// clusterShift is the bit position of the database number in a dirty row's id, above store.MaxDirtyID.
-const clusterShift = 55
+// databaseShift is the bit position of the database number in a dirty row's id, above store.MaxDirtyID.
+const databaseShift = 55

@@ -102,8 +102,8 @@ func TestWhileOneIsAway(t *testing.T) {
 	err = s.Registers(ctx, likes.Likes, 1, items, registers)
 	require.Error(t, err)
 	require.True(t, registers[0].Liked && registers[2].Liked)
-	cells := []store.CellValue{{N: -1}, {N: -1}}
-	err = s.State(ctx, []store.CellKey{{Counter: likes.Likes, Item: post(2)}, {Counter: likes.Likes, Item: post(3)}}, cells)
+	cells := []store.CacheValue{{N: -1}, {N: -1}}
+	err = s.State(ctx, []store.CacheKey{{Counter: likes.Likes, Item: post(2)}, {Counter: likes.Likes, Item: post(3)}}, cells)
 	require.Error(t, err)
 	require.EqualValues(t, -1, cells[0].N)
 	require.EqualValues(t, 2, cells[1].N)
@@ -546,7 +546,7 @@ func TestDirtyRowsOfSeveralDatabases(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, rows, 4)
 	for i, id := range []likes.ItemID{1, 2, 3} {
-		require.Equal(t, []store.CellKey{{Counter: likes.Likes, Item: post(id), User: 1}}, rows[i].Keys, "one of each in turn")
+		require.Equal(t, []store.CacheKey{{Counter: likes.Likes, Item: post(id), User: 1}}, rows[i].Keys, "one of each in turn")
 		require.EqualValues(t, i, rows[i].ID/(store.MaxDirtyID+1), "the id says whose it is")
 	}
 	require.Equal(t, rows[0].ID, told)

@@ -8,7 +8,7 @@ import (
 )
 
 // tagged makes a dirty row's id unique across databases.
-func tagged(cluster int, id int64) int64 { return int64(cluster)<<clusterShift | id }
+func tagged(cluster int, id int64) int64 { return int64(cluster)<<databaseShift | id }
 
 // Dirty implements [store.DirtyLog]. It takes rows from the databases in turn, oldest first within each, so that
 // no database is starved. It cannot sort all rows by age, because the databases' clocks are not comparable.
@@ -39,7 +39,7 @@ func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]stor
 func (s *Store) Clean(ctx context.Context, ids []int64) error {
 	by := make([][]int64, len(s.dbs))
 	for _, id := range ids {
-		if c := int(id >> clusterShift); c >= 0 && c < len(by) { // ignore ids of unknown databases
+		if c := int(id >> databaseShift); c >= 0 && c < len(by) { // ignore ids of unknown databases
 			by[c] = append(by[c], id&store.MaxDirtyID)
 		}
 	}

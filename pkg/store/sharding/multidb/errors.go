@@ -13,7 +13,7 @@ func (s *Store) readError(parts []part, errs []error) error {
 	var failed []error
 	for i, err := range errs {
 		if err != nil {
-			failed = append(failed, s.wrapDBError(parts[i].cluster, err))
+			failed = append(failed, s.wrapDBError(parts[i].database, err))
 		}
 	}
 	return errors.Join(failed...)
@@ -34,9 +34,9 @@ func (s *Store) writeError(what string, parts []part, errs []error) error {
 			uncertain++
 		}
 		if first == nil {
-			first = s.wrapDBError(parts[i].cluster, err)
+			first = s.wrapDBError(parts[i].database, err)
 		}
-		texts = append(texts, fmt.Sprintf("database %d: %v", parts[i].cluster, err))
+		texts = append(texts, fmt.Sprintf("database %d: %v", parts[i].database, err))
 	}
 	switch {
 	case failed == 0:

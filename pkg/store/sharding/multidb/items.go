@@ -25,7 +25,7 @@ type catalogPart interface {
 // PutItem implements [store.Catalog] in the item's database.
 func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility.Item, changed bool, err error) {
 	err = s.byHome(ctx, 1, func(int) likes.Item { return c.Item }, false, func(ctx context.Context, p part) (err error) {
-		now, changed, err = s.dbs[p.cluster].PutItem(ctx, c)
+		now, changed, err = s.dbs[p.database].PutItem(ctx, c)
 		return err
 	})
 	return now, changed, err
@@ -42,7 +42,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b store.CatalogBatch) (store.C
 	var mu sync.Mutex
 	sum, divided := store.CatalogResult{Erased: []int{}}, false
 	err := s.byHome(ctx, len(b.Rows), func(i int) likes.Item { return b.Rows[i].Item }, false, func(ctx context.Context, p part) error {
-		result, err := s.writeItems(ctx, p.cluster, store.CatalogBatch{Table: b.Table, Rows: pick(p, b.Rows), NeverWiden: b.NeverWiden})
+		result, err := s.writeItems(ctx, p.database, store.CatalogBatch{Table: b.Table, Rows: pick(p, b.Rows), NeverWiden: b.NeverWiden})
 		mu.Lock()
 		defer mu.Unlock()
 		sum.Changed += result.Changed
@@ -85,14 +85,14 @@ func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items [
 	each, needsTies := make([][]visibility.Item, len(s.dbs)), len(q.BlocksOf)+len(q.FollowsOf) > 0
 	err = s.byHome(ctx, len(q.Items), func(i int) likes.Item { return q.Items[i] }, needsTies, func(ctx context.Context, p part) error {
 		own := visibility.RowQuery{Items: pick(p, q.Items), Limit: q.Limit}
-		if p.cluster == 0 {
+		if p.database == 0 {
 			own.BlocksOf, own.FollowsOf = q.BlocksOf, q.FollowsOf
 		}
-		some, found, err := s.dbs[p.cluster].CatalogRows(ctx, own)
+		some, found, err := s.dbs[p.database].CatalogRows(ctx, own)
 		if err != nil {
 			return err
 		}
-		if each[p.cluster] = append(each[p.cluster], some...); p.cluster == 0 {
+		if each[p.database] = append(each[p.database], some...); p.database == 0 {
 			ties = found
 		}
 		return nil
@@ -179,7 +179,7 @@ func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Res
 			more, err := s.parts[c].RestrictedPart(ctx, list.Users, limit-len(list.Items)-len(list.Owned)-len(list.Barred))
 			if more != nil {
 				// A copy that a move has left behind must not make a private item look public.
-				more.Locked = slices.DeleteFunc(more.Locked, func(item likes.Item) bool { return l.Home.Cluster(item) != c })
+				more.Locked = slices.DeleteFunc(more.Locked, func(item likes.Item) bool { return l.Home.Database(item) != c })
 				more.Items = slices.Concat(list.Items, more.Items)
 				more.Owned = slices.Concat(list.Owned, more.Owned)
 				more.Locked = append(more.Locked, list.Locked...)
@@ -195,7 +195,7 @@ func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Res
 // Owned implements [store.Owner].
 func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item, limit int) ([]visibility.Item, error) {
 	return scanHomes(ctx, s, limit,
-		func(l *tables.Layout, i visibility.Item) int { return l.Home.Cluster(i.Item) },
+		func(l *tables.Layout, i visibility.Item) int { return l.Home.Database(i.Item) },
 		func(a, b visibility.Item) int { return store.Key{Item: a.Item}.Compare(store.Key{Item: b.Item}) },
 		func(ctx context.Context, c int, last *visibility.Item) ([]visibility.Item, error) {
 			return s.dbs[c].Owned(ctx, owner, cmp.Or(last, &visibility.Item{Item: after}).Item, limit)
@@ -219,9 +219,9 @@ func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry,
 func (s *Store) names(ctx context.Context, keys []int64, ask func(context.Context, ids.Store, part) ([]ids.Entry, error)) ([]ids.Entry, error) {
 	each := make([][]ids.Entry, len(s.dbs))
 	err := s.byHome(ctx, len(keys), func(i int) likes.Item { return tables.NameItem(keys[i]) }, false, func(ctx context.Context, p part) error {
-		found, err := ask(ctx, s.dbs[p.cluster], p)
+		found, err := ask(ctx, s.dbs[p.database], p)
 		if err == nil {
-			each[p.cluster] = append(each[p.cluster], found...)
+			each[p.database] = append(each[p.database], found...)
 		}
 		return err
 	})
@@ -247,13 +247,13 @@ func (s spreadRows) Scan(ctx context.Context, t *tables.Table, after *tables.Row
 func (s spreadRows) Get(ctx context.Context, t *tables.Table, keys []tables.Row) ([]tables.Row, error) {
 	each := make([][]tables.Row, len(s.dbs))
 	err := s.byHome(ctx, len(keys), func(i int) likes.Item { return tables.SlotItem(t, keys[i]) }, false, func(ctx context.Context, p part) error {
-		return s.tables(p.cluster).Snapshot(ctx, func(db tables.Reader) error {
+		return s.tables(p.database).Snapshot(ctx, func(db tables.Reader) error {
 			own := pick(p, keys)
-			if l, err := tables.LayoutOf(ctx, db); err != nil || slices.ContainsFunc(own, func(key tables.Row) bool { return l.Of(t, key) != p.cluster }) {
+			if l, err := tables.LayoutOf(ctx, db); err != nil || slices.ContainsFunc(own, func(key tables.Row) bool { return l.Of(t, key) != p.database }) {
 				return cmp.Or(err, errElsewhere)
 			}
 			rows, err := db.Get(ctx, t, own)
-			each[p.cluster] = append(each[p.cluster], rows...)
+			each[p.database] = append(each[p.database], rows...)
 			return err
 		})
 	})
@@ -267,6 +267,6 @@ func (s *Store) RouteRows(ctx context.Context, b tables.Batch, write func(ctx co
 	return s.byHome(ctx, len(rows), func(i int) likes.Item { return tables.SlotItem(b.Table, rows[i]) }, false, func(ctx context.Context, p part) error {
 		puts, _ := slices.BinarySearch(p.at, len(b.Put))
 		own := pick(p, rows)
-		return write(ctx, p.cluster, tables.Batch{Table: b.Table, Put: own[:puts], Delete: own[puts:], SkipErased: b.SkipErased, Owned: true})
+		return write(ctx, p.database, tables.Batch{Table: b.Table, Put: own[:puts], Delete: own[puts:], SkipErased: b.SkipErased, Owned: true})
 	})
 }

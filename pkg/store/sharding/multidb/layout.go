@@ -74,7 +74,7 @@ func (s *Store) Layout(ctx context.Context) tables.Layout {
 func (s *Store) Divided() bool { return s.layout.Load().Divided() }
 
 // HomeOf returns the database that had an item's row when the layout was last read.
-func (s *Store) HomeOf(item likes.Item) int { return s.layout.Load().Home.Cluster(item) }
+func (s *Store) HomeOf(item likes.Item) int { return s.layout.Load().Home.Database(item) }
 
 // otherError is a failure of a database other than the first.
 type otherError struct{ error }
@@ -159,7 +159,7 @@ func (s *Store) byHome(ctx context.Context, n int, item func(int) likes.Item, wi
 	return s.routed(ctx, func(l *tables.Layout) error {
 		all := make([]part, len(s.dbs))
 		for i := range n {
-			if c := l.Home.Cluster(item(i)); !done[i] {
+			if c := l.Home.Database(item(i)); !done[i] {
 				all[c] = part{c, append(all[c].at, i)}
 			}
 		}
@@ -170,10 +170,10 @@ func (s *Store) byHome(ctx context.Context, n int, item func(int) likes.Item, wi
 		}
 		return cmp.Or(runConcurrently(len(parts), func(i int) error {
 			p := parts[i]
-			if err := s.runOnDB(ctx, p.cluster, func(ctx context.Context) error { return f(ctx, p) }); err != nil {
+			if err := s.runOnDB(ctx, p.database, func(ctx context.Context) error { return f(ctx, p) }); err != nil {
 				return err
 			}
-			if p.cluster == 0 {
+			if p.database == 0 {
 				withFirst = false
 			}
 			for _, at := range p.at {

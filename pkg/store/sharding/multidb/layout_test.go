@@ -371,7 +371,7 @@ func TestAnOutageCountsOnlyAgainstItsDatabase(t *testing.T) {
 		err := do(t.Context(), func(ctx context.Context) error {
 			return db.Facts(ctx, 1, []likes.Item{item}, make([]visibility.Facts, 1))
 		})
-		require.Equal(t, home.Cluster(item) == 2, errors.Is(err, likes.ErrUnavailable))
+		require.Equal(t, home.Database(item) == 2, errors.Is(err, likes.ErrUnavailable))
 	}
 	require.Zero(t, first.failures)
 	_, err := db.Restricted(t.Context(), 10)

@@ -13,10 +13,10 @@ import (
 // Database 0 is the first to begin an erasure and the last to finish it, so its record gives the state of the whole
 // erasure. After a crash the other databases may be at any stage. [Store.StepErase] resumes each where it stopped.
 
-// HashUser implements [store.People]. All databases use the same hash key, so it asks only the first.
+// HashUser implements [store.Users]. All databases use the same hash key, so it asks only the first.
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.dbs[0].HashUser(user) }
 
-// BeginErase implements [store.People]. It returns once no database can commit
+// BeginErase implements [store.Users]. It returns once no database can commit
 // a write for the users. Database 0 validates and serializes the calls. If
 // another database fails, the erasure is already recorded; repeating the call
 // or calling StepErase completes it.
@@ -100,7 +100,7 @@ func sum(all []record) store.Erasure {
 	return e
 }
 
-// Erasure implements [store.People].
+// Erasure implements [store.Users].
 func (s *Store) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error) {
 	all, err := s.records(ctx, user)
 	if err != nil || !all[0].there {
@@ -109,7 +109,7 @@ func (s *Store) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, 
 	return sum(all), true, nil
 }
 
-// StepErase implements [store.People]. It works through the databases until the limit is reached or the erasure
+// StepErase implements [store.Users]. It works through the databases until the limit is reached or the erasure
 // finishes. Database 0 is last, because it holds the blocks and follows, and because its record marks the whole erasure
 // as finished.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
@@ -192,7 +192,7 @@ func (s *Store) begin(ctx context.Context, c int, user likes.UserID, all []recor
 	return nil
 }
 
-// Unfinished implements [store.People]. It returns the users whose erasure is unfinished in database 0. It adds the users
+// Unfinished implements [store.Users]. It returns the users whose erasure is unfinished in database 0. It adds the users
 // whose erasure another database must repeat because it was restored from a backup. If one of those other databases is
 // unreachable, this call skips it.
 func (s *Store) Unfinished(ctx context.Context, limit int) ([]likes.UserID, error) {
@@ -221,7 +221,7 @@ func (s *Store) Unfinished(ctx context.Context, limit int) ([]likes.UserID, erro
 	return users, err
 }
 
-// Remains implements [store.People]. It sums over all databases, including rows
+// Remains implements [store.Users]. It sums over all databases, including rows
 // left behind by slot moves.
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
 	each := make([]store.Remains, len(s.dbs))

@@ -30,7 +30,7 @@ func byItem[T any](s *Store, items []likes.Item, out []T, ask func(Member, []lik
 	return s.readError(parts, runConcurrently(len(parts), func(i int) error {
 		p := parts[i]
 		some := make([]T, len(p.at))
-		if err := ask(s.dbs[p.cluster], pick(p, items), some); err != nil {
+		if err := ask(s.dbs[p.database], pick(p, items), some); err != nil {
 			return err
 		}
 		put(p, some, out)
@@ -47,13 +47,13 @@ func (s *Store) Likers(ctx context.Context, c likes.Counter, item likes.Item, af
 func (s *Store) Now(ctx context.Context) (time.Time, error) { return s.dbs[0].Now(ctx) }
 
 // State implements [store.DirtyLog] with one snapshot per database.
-func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
+func (s *Store) State(ctx context.Context, keys []store.CacheKey, out []store.CacheValue) error {
 	s = s.pinned()
 	parts := s.divide(len(keys), func(i int) likes.Item { return keys[i].Item })
 	return s.readError(parts, runConcurrently(len(parts), func(i int) error {
 		p := parts[i]
-		some := make([]store.CellValue, len(p.at))
-		if err := s.dbs[p.cluster].State(ctx, pick(p, keys), some); err != nil {
+		some := make([]store.CacheValue, len(p.at))
+		if err := s.dbs[p.database].State(ctx, pick(p, keys), some); err != nil {
 			return err
 		}
 		put(p, some, out)

@@ -34,7 +34,7 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 		return nil, err
 	}
 	errs := runConcurrently(len(parts), func(i int) error {
-		some, err := s.dbs[parts[i].cluster].SetStartingTotals(ctx, pick(parts[i], totals))
+		some, err := s.dbs[parts[i].database].SetStartingTotals(ctx, pick(parts[i], totals))
 		if err == nil {
 			put(parts[i], some, changed)
 		}

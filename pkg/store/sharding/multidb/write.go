@@ -26,7 +26,7 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 			mine.Dirty = &ids[i]
 		}
 		written := make([]store.Written, len(p.at))
-		if err := s.dbs[p.cluster].Commit(ctx, mine, written); err != nil {
+		if err := s.dbs[p.database].Commit(ctx, mine, written); err != nil {
 			return err
 		}
 		put(p, written, out)
@@ -51,7 +51,7 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 			mine = &ids[i]
 		}
 		added := make([]store.Added, len(p.at))
-		if err := s.dbs[p.cluster].Add(ctx, pick(p, adds), mine, added); err != nil {
+		if err := s.dbs[p.database].Add(ctx, pick(p, adds), mine, added); err != nil {
 			return err
 		}
 		put(p, added, out)
@@ -65,7 +65,7 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 // through the log, so a write during a move might not reach the slot's new database.
 func (s *Store) checkNotMoving(parts []part, n int, item func(i int) likes.Item) error {
 	for _, p := range parts {
-		if err := s.follow.Sure(p.cluster); err != nil {
+		if err := s.follow.Sure(p.database); err != nil {
 			return err
 		}
 	}
@@ -87,7 +87,7 @@ func setDirtyID(dirty *int64, parts []part, ids []int64) {
 	*dirty = 0
 	for i, id := range ids {
 		if id != 0 {
-			*dirty = tagged(parts[i].cluster, id)
+			*dirty = tagged(parts[i].database, id)
 			return
 		}
 	}

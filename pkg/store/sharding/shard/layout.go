@@ -98,8 +98,8 @@ func Aligned(n int) (m Map, err error) {
 }
 
 // Holds reports whether a database owns any slot of a partition.
-func (l Layout) Holds(m *Map, cluster, partition int) bool {
-	return m.Holds(cluster, l.GroupOf(partition), l.Groups())
+func (l Layout) Holds(m *Map, database, partition int) bool {
+	return m.Holds(database, l.GroupOf(partition), l.Groups())
 }
 
 // Stripe maps a user to one of n stripes. User 0 maps to stripe 0. Stored data depends on this function, so it

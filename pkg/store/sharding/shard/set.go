@@ -94,18 +94,18 @@ func (s *Set) In(partition, partitions int) bool {
 }
 
 // Of returns the slots that a database has.
-func (m *Map) Of(cluster int) (set Set) {
+func (m *Map) Of(database int) (set Set) {
 	for s, c := range m {
-		set[s] = int(c) == cluster
+		set[s] = int(c) == database
 	}
 	return set
 }
 
 // With returns a copy of the map with the slots assigned to a database.
-func (m Map) With(set Set, cluster int) Map {
+func (m Map) With(set Set, database int) Map {
 	for s, in := range set {
 		if in {
-			m[s] = uint8(cluster) //nolint:gosec // a database number is below MaxClusters
+			m[s] = uint8(database) //nolint:gosec // a database number is below MaxDatabases
 		}
 	}
 	return m

@@ -52,13 +52,13 @@ func Partition(item likes.Item, partitions int) int { return Slot(item) & (parti
 // Map maps each slot to the number of the database that owns it.
 type Map [Slots]uint8
 
-// MaxClusters is the maximum number of databases.
-const MaxClusters = 256
+// MaxDatabases is the maximum number of databases.
+const MaxDatabases = 256
 
 // Even divides the slots evenly among n databases, in contiguous ranges.
 func Even(n int) (m Map, err error) {
-	if n < 1 || n > MaxClusters {
-		return m, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", n, MaxClusters)
+	if n < 1 || n > MaxDatabases {
+		return m, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", n, MaxDatabases)
 	}
 	for s := range m {
 		m[s] = uint8(s * n / Slots) //nolint:gosec // the result is below n, which is at most 256
@@ -69,24 +69,24 @@ func Even(n int) (m Map, err error) {
 // ParseMap parses an assignment of slots to databases. The string ranges[i] lists the slots of database i, as in
 // "0-127" or "0-9,20", and may be empty. Each slot must be listed exactly once.
 func ParseMap(ranges []string) (m Map, err error) {
-	if len(ranges) < 1 || len(ranges) > MaxClusters {
-		return m, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", len(ranges), MaxClusters)
+	if len(ranges) < 1 || len(ranges) > MaxDatabases {
+		return m, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", len(ranges), MaxDatabases)
 	}
 	var taken [Slots]bool
-	for cluster, text := range ranges {
+	for database, text := range ranges {
 		if text == "" {
 			continue
 		}
 		for _, part := range strings.Split(text, ",") {
 			low, high, step, ok := parseRange(strings.TrimSpace(part))
 			if !ok {
-				return m, likes.Errorf(likes.ErrInvalid, "slots %q of database %d: want ranges within 0-%d, such as 0-127", text, cluster, Slots-1)
+				return m, likes.Errorf(likes.ErrInvalid, "slots %q of database %d: want ranges within 0-%d, such as 0-127", text, database, Slots-1)
 			}
 			for s := low; s <= high; s += step {
 				if taken[s] {
-					return m, likes.Errorf(likes.ErrInvalid, "slot %d is given to two databases, %d and %d", s, m[s], cluster)
+					return m, likes.Errorf(likes.ErrInvalid, "slot %d is given to two databases, %d and %d", s, m[s], database)
 				}
-				taken[s], m[s] = true, uint8(cluster) //nolint:gosec // a database number is below MaxClusters
+				taken[s], m[s] = true, uint8(database) //nolint:gosec // a database number is below MaxDatabases
 			}
 		}
 	}
@@ -113,11 +113,11 @@ func parseRange(text string) (low, high, step int, ok bool) {
 	return low, high, step, err == nil && (two || !stepped) && 0 < step && step <= Slots && 0 <= low && low <= high && high < Slots
 }
 
-// Cluster returns the number of the item's database.
-func (m *Map) Cluster(item likes.Item) int { return int(m[Slot(item)]) }
+// Database returns the number of the item's database.
+func (m *Map) Database(item likes.Item) int { return int(m[Slot(item)]) }
 
-// Clusters returns the highest database number in the map, plus one.
-func (m *Map) Clusters() int {
+// Databases returns the highest database number in the map, plus one.
+func (m *Map) Databases() int {
 	most := uint8(0)
 	for _, c := range m {
 		most = max(most, c)
@@ -126,9 +126,9 @@ func (m *Map) Clusters() int {
 }
 
 // Holds reports whether a database owns any slot of a partition.
-func (m *Map) Holds(cluster, partition, partitions int) bool {
+func (m *Map) Holds(database, partition, partitions int) bool {
 	for s := partition; s < Slots; s += partitions {
-		if int(m[s]) == cluster {
+		if int(m[s]) == database {
 			return true
 		}
 	}

@@ -53,7 +53,7 @@ func TestMaps(t *testing.T) {
 	t.Parallel()
 	even, err := shard.Even(3)
 	require.NoError(t, err)
-	require.Equal(t, 3, even.Clusters())
+	require.Equal(t, 3, even.Databases())
 	parsed, err := shard.ParseMap([]string{"0-85", "86-170", "171-255"})
 	require.NoError(t, err)
 	require.Equal(t, even, parsed)

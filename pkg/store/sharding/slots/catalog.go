@@ -71,7 +71,7 @@ func (c Catalog) Newest(ctx context.Context) (newest tables.Layout, copies []tab
 
 // Check fails if a layout names a database that is not configured.
 func (c Catalog) Check(l *tables.Layout) error {
-	if n := max(l.Home.Clusters(), l.Source+1); n > max(1, len(c)) {
+	if n := max(l.Home.Databases(), l.Source+1); n > max(1, len(c)) {
 		return likes.Errorf(likes.ErrUnavailable, "items and text ids are in %d databases and %d are configured: add the others to postgres.clusters", n, len(c))
 	}
 	return nil

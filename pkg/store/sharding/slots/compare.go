@@ -25,7 +25,7 @@ type rowsIn func(database int) tables.Pager
 // all compares every counter, and every edge if there are few enough.
 func (c comparison) all(ctx context.Context) (report Report, err error) {
 	report.Counters, err = c.counters(ctx, func(n int) tables.Pager {
-		return pages(c.Databases[n].SlotCounters, &c.r.set, tables.CountRow, store.CellOf, store.KeyOf)
+		return pages(c.Databases[n].SlotCounters, &c.r.set, tables.CountRow, store.CacheKeyOf, store.KeyOf)
 	})
 	if err != nil {
 		return report, err

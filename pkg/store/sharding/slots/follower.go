@@ -106,8 +106,8 @@ func (f *Follower) adopt(cluster int, asked time.Time, m store.SlotMap, epoch li
 		err = likes.Errorf(likes.ErrInvalid, "what is configured as database %d (%v) is number %d in the map of slots: "+
 			"put postgres.clusters into the order in which slots were given to them", cluster, f.dbs[cluster], m.Cluster)
 	}
-	if err == nil && m.Home.Clusters() > len(f.dbs) {
-		err = likes.Errorf(likes.ErrInvalid, "the map of slots names %d databases and %d are configured: add the others to postgres.clusters", m.Home.Clusters(), len(f.dbs))
+	if err == nil && m.Home.Databases() > len(f.dbs) {
+		err = likes.Errorf(likes.ErrInvalid, "the map of slots names %d databases and %d are configured: add the others to postgres.clusters", m.Home.Databases(), len(f.dbs))
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

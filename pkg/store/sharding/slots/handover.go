@@ -47,7 +47,7 @@ type hold struct {
 }
 
 // freeze stops the source database from applying the log partitions of the moving slots. Later calls renew the
-// freeze, at most once per renewFreezeEvery. At tier 3 a freeze expires after [store.FreezeLife], in case this process dies.
+// freeze, at most once per renewFreezeEvery. At tier 3 a freeze expires after [store.FreezeTTL], in case this process dies.
 func (h *hold) freeze(ctx context.Context) error {
 	if !h.since.IsZero() && time.Since(h.since) < renewFreezeEvery {
 		return nil

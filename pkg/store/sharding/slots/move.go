@@ -36,8 +36,8 @@ const (
 	// undoTimeout limits unfreezing after the caller has cancelled.
 	undoTimeout = 30 * time.Second
 	// renewFreezeEvery is the interval at which a freeze is renewed. After the last renewal, the slots must change their owner
-	// within switchBefore. Both durations are far below [store.FreezeLife], after which a freeze expires.
-	renewFreezeEvery, switchBefore = store.FreezeLife / 6, store.FreezeLife / 2
+	// within switchBefore. Both durations are far below [store.FreezeTTL], after which a freeze expires.
+	renewFreezeEvery, switchBefore = store.FreezeTTL / 6, store.FreezeTTL / 2
 	// CleanAfter is the wait before moved rows may be deleted from their old database. After this time, no instance
 	// can still be reading them.
 	CleanAfter = 4 * Lease

@@ -51,7 +51,7 @@ func countPages(db Database, r *Record) tables.Pager {
 		page.Rows = snap.Counts
 		return page, err
 	}
-	return pages(read, &r.set, countRow, store.CellOf, store.KeyOf)
+	return pages(read, &r.set, countRow, store.CacheKeyOf, store.KeyOf)
 }
 
 // someCounts reads the set counters with the given sorted keys from db, as one page.

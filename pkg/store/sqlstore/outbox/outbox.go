@@ -133,7 +133,7 @@ func RecordRepair(ctx context.Context, db Store, k store.Key) error {
 func RepairRow(keys ...store.Key) Row {
 	var entries []byte
 	for _, k := range keys {
-		entries = Entry{Edge: store.CellOf(k), Before: NotLiked, After: NotLiked}.Append(entries)
+		entries = Entry{Edge: store.CacheKeyOf(k), Before: NotLiked, After: NotLiked}.Append(entries)
 	}
 	return Row{Table: tables.Outbox, ID: -rand.Int64(), Data: SQL.Row(entries)}
 }

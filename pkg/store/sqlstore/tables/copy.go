@@ -29,7 +29,7 @@ func (d Databases) Put(ctx context.Context, t *Table, rows []Row) (err error) {
 	for _, r := range rows {
 		n := 0
 		if t.Home == BySlot {
-			n = d.Slots.Cluster(t.ItemOf(r))
+			n = d.Slots.Database(t.ItemOf(r))
 		} else if spreadable {
 			n = layout.Of(t, r)
 		}
@@ -132,7 +132,7 @@ func (s Snapshot) read(ctx context.Context, walk func(context.Context, Reader, *
 				}
 			}
 			return f(slices.DeleteFunc(rows, func(r Row) bool {
-				misplaced := (spread && s.layout.Of(t, r) != n) || (t.Home == BySlot && s.slots.Cluster(t.ItemOf(r)) != n)
+				misplaced := (spread && s.layout.Of(t, r) != n) || (t.Home == BySlot && s.slots.Database(t.ItemOf(r)) != n)
 				return misplaced || (t == Counters && !CountOf(r).Counter.IsTally())
 			}))
 		})

@@ -38,7 +38,7 @@ func (l *Layout) InUse() bool { return l.Spread || l.Move != 0 || l.Divided() }
 func (l *Layout) HandingOver() bool { return l.Move != 0 && l.Version == l.Move+1 }
 
 // Of returns the number of the database that owns a row. The table must be one of the [Spreadable] tables.
-func (l *Layout) Of(t *Table, r Row) int { return l.Home.Cluster(SlotItem(t, r)) }
+func (l *Layout) Of(t *Table, r Row) int { return l.Home.Database(SlotItem(t, r)) }
 
 // SlotItem returns the item whose slot has a row of a [Spreadable] table.
 func SlotItem(t *Table, r Row) likes.Item {
