@@ -25,7 +25,7 @@ const bannerTTL = time.Hour
 // On a terminal the example includes a token. Other output may end up in a log, so there the example shows the
 // command that creates a token.
 func (s *Server) Banner(w io.Writer, terminal bool, notes ...string) error {
-	c := s.assembly().Service.Contract()
+	c := s.assembly().Tier.Service.Contract()
 	token, err := s.exampleToken(terminal)
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *Server) Banner(w io.Writer, terminal bool, notes ...string) error {
 	if s.cfg.Demo {
 		fmt.Fprintf(&b, "  or open http://%s/demo in two windows\n\n", s.Addr())
 	}
-	if s.assembly().EmbeddedRegions() != nil {
+	if s.assembly().Regions.Embedded() != nil {
 		s.listRegions(&b)
 	}
 	_, err = io.WriteString(w, b.String())
@@ -85,7 +85,7 @@ func (s *Server) exampleToken(terminal bool) (string, error) {
 // Announce logs the addresses, tier, roles and backend of the server and of each embedded region.
 func (s *Server) Announce() {
 	for _, r := range s.regions() {
-		r.log.Info("listening", "api", r.Addr(), "admin", r.AdminAddr(), "tier", r.assembly().Service.Contract().Tier, "roles", r.cfg.Roles, "backend", r.assembly().Backend)
+		r.log.Info("listening", "api", r.Addr(), "admin", r.AdminAddr(), "tier", r.assembly().Tier.Service.Contract().Tier, "roles", r.cfg.Roles, "backend", r.assembly().Backend)
 	}
 }
 

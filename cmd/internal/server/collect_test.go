@@ -24,7 +24,7 @@ func TestCollectKeepsEveryIDThatIsInUse(t *testing.T) {
 		var cfg config.Config
 		t.Run("fill tier "+setup, func(t *testing.T) {
 			s := serveText(t, setup, settings)[0]
-			ctx, ann, db := t.Context(), caller{t, s, "ann"}, s.assembly().Tables()[0]
+			ctx, ann, db := t.Context(), caller{t, s, "ann"}, s.assembly().Databases.Tables()[0]
 			old := func(name string, counter likes.Counter, n int64) { // its event ids have expired
 				id, err := service.Key[likes.ItemID](ctx, s.assembly().Codec, ids.Items, ids.Create, name)
 				require.NoError(t, err)

@@ -23,7 +23,7 @@ func (s *Server) startDashboard(ctx context.Context) *dashboard.Dashboard {
 		cfg := serving.Assembly.Config
 		in := dashboard.Instance{
 			Host: host, Version: version, Architecture: serving.Assembly.Architecture(), Tier: cfg.Tier, Roles: s.cfg.Roles,
-			Region: cfg.Region, Regions: serving.Assembly.RegionNames(), Migration: s.migration(context.WithoutCancel(ctx)), Status: serving.Monitor.Status(),
+			Region: cfg.Region, Regions: serving.Assembly.Regions.Names(), Migration: s.migration(context.WithoutCancel(ctx)), Status: serving.Monitor.Status(),
 			Admin: "http://" + s.cfg.AdminListen, Data: shellPath(s.cfg.Data), Changes: service.RecordsChanges(s.cfg),
 		}
 		in.Substitutes = service.Substitutes(cfg)

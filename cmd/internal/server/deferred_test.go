@@ -45,7 +45,7 @@ func TestLikesWaitForTheDictionary(t *testing.T) {
 			sharerKey, old := likes.UserID(c.key(ids.Users, sharer)), likes.ItemID(c.key(ids.Items, "old"))
 
 			proxy.Down(t)
-			eraseUser(t, command.Erasures, sharerKey) // the server cannot learn of it
+			eraseUser(t, command.Tier.Erasures, sharerKey) // the server cannot learn of it
 			for _, name := range []string{sharer, "bob"} {
 				c.as(name).until("202 ", "POST", "/v1/share", post("old", `"event_id":"`+likes.NewEventID(time.Now()).String()+`"`))
 			}
@@ -56,11 +56,11 @@ func TestLikesWaitForTheDictionary(t *testing.T) {
 			c.as(erased).until("202 ", "POST", "/v1/like", post("new"))
 			user, err := service.Key[likes.UserID](t.Context(), command.Codec, ids.Users, ids.Create, erased)
 			require.NoError(t, err)
-			eraseUser(t, command.Erasures, user)
+			eraseUser(t, command.Tier.Erasures, user)
 			proxy.Up(t)
 
 			require.NoError(t, s.assembly().Barrier(t.Context()))
-			shares, err := command.Region().Counts(t.Context(), []store.Key{{Counter: likes.Shares, Item: likes.Item{Type: 1, ID: old}}})
+			shares, err := command.Databases.Region().Counts(t.Context(), []store.Key{{Counter: likes.Shares, Item: likes.Item{Type: 1, ID: old}}})
 			require.NoError(t, err)
 			require.EqualValues(t, 1, shares[0].N, "only the share of the user who is not erased counts")
 			c.until(`{"likes":1,"up":0,"down":1}`, "GET", "/v1/count?item_type=post&item_id=new&counter_types=likes,up,down", "")

@@ -33,11 +33,11 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 				Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(i + 1)}, User: user,
 			}}
 		}
-		for _, r := range assembly.Service.Apply(t.Context(), ms) {
+		for _, r := range assembly.Tier.Service.Apply(t.Context(), ms) {
 			require.NoError(t, r.Err)
 		}
-		require.NoError(t, assembly.Users.BeginErase(t.Context(), []likes.UserID{user}, 0))
-		hash = assembly.Users.HashUser(user).String()
+		require.NoError(t, assembly.Tier.Users.BeginErase(t.Context(), []likes.UserID{user}, 0))
+		hash = assembly.Tier.Users.HashUser(user).String()
 	})
 
 	var log logtest.Buffer
@@ -52,7 +52,7 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	serve(nil)
 	require.NotContains(t, log.String(), "finished an erasure")
 	withTier(func(assembly *service.Assembly) {
-		left, err := assembly.Users.Remains(t.Context(), user)
+		left, err := assembly.Tier.Users.Remains(t.Context(), user)
 		require.NoError(t, err)
 		require.True(t, left.Any())
 	})
@@ -62,10 +62,10 @@ func TestServer_FinishesErasuresThatBrokeOff(t *testing.T) {
 	require.Contains(t, log.String(), "user_hash="+hash)
 	require.NotContains(t, log.String(), "7431765002")
 	withTier(func(assembly *service.Assembly) {
-		left, err := assembly.Users.Remains(t.Context(), user)
+		left, err := assembly.Tier.Users.Remains(t.Context(), user)
 		require.NoError(t, err)
 		require.False(t, left.Any())
-		require.ErrorIs(t, assembly.Service.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{
+		require.ErrorIs(t, assembly.Tier.Service.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{
 			Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: user,
 		}}})[0].Err, likes.ErrErased)
 	})

@@ -142,7 +142,7 @@ func checkNewNames(home, far caller) {
 }
 
 func requireNoName(c caller, names ...string) {
-	require.NoError(c.t, tables.Walk(c.t.Context(), c.s.assembly().Tables()[0], tables.TextIDs, func(rows []tables.Row) error {
+	require.NoError(c.t, tables.Walk(c.t.Context(), c.s.assembly().Databases.Tables()[0], tables.TextIDs, func(rows []tables.Row) error {
 		for _, r := range rows {
 			require.NotContains(c.t, names, r.Bytes)
 		}

@@ -189,7 +189,7 @@ func TestFeedStatements(t *testing.T) {
 					return r.log.during(func() { r.as(user).write("GET", path+strings.Join(counters, ","), "") }, keys...)
 				})
 			}
-			if cached, ok := r.s.assembly().Service.(preload.Counts); ok { // Serve reads only the process's memory
+			if cached, ok := r.s.assembly().Tier.Service.(preload.Counts); ok { // Serve reads only the process's memory
 				item, n := likes.Item{Type: 1, ID: likes.ItemID(keys[5])}, int64(0)
 				settles("a like that reaches the memory without a read", 0, func() int {
 					n++

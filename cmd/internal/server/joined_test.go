@@ -17,8 +17,8 @@ func TestARegionWithAGapIsNotReadyUntilRepaired(t *testing.T) {
 	first, all := servers[0].assembly(), servers[0].assembly().AsSide().Embedded
 	caller{t, servers[0], "ann"}.write("POST", "/v1/like", post("a"))
 	// The region's servers start for the first time, long after its join.
-	servers[2].assembly().StopRegionWorkers()
-	require.NoError(t, servers[2].assembly().Region().Tables().SetNote(ctx, "joined", `[{"End":1,"StartBy":"2020-01-01T00:00:00Z"}]`))
+	servers[2].assembly().Regions.StopWorkers()
+	require.NoError(t, servers[2].assembly().Databases.Region().Tables().SetNote(ctx, "joined", `[{"End":1,"StartBy":"2020-01-01T00:00:00Z"}]`))
 	_, err := all.Stop(ctx, "ap-south")
 	require.NoError(t, err)
 	_, err = all.Start(ctx, "ap-south")
@@ -29,7 +29,7 @@ func TestARegionWithAGapIsNotReadyUntilRepaired(t *testing.T) {
 	require.Contains(t, ap.call("GET", "/readyz", ""), "503 ")
 	require.Contains(t, ap.call("GET", "/readyz", ""), `"warming":true`)
 
-	regions := tables.Map(first.EmbeddedRegions(), func(r service.EmbeddedRegion) *tier5.Stores { return r.Region() })
+	regions := tables.Map(first.Regions.Embedded(), func(r service.EmbeddedRegion) *tier5.Stores { return r.Databases.Region() })
 	_, err = regionsync.Uncounted(ctx, regions[2])
 	require.ErrorIs(t, err, regionsync.ErrGap)
 	_, err = regionsync.Verification{Regions: regions, Repair: true, Grace: time.Second, EventRetention: time.Hour, Progress: func(int) {}}.Run(ctx)

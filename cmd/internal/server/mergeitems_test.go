@@ -46,12 +46,12 @@ func TestMergesKeepTheRules(t *testing.T) {
 			}
 			_, err := broken.Merge(ctx, itemmerge.Request{From: item("a"), Into: item("b")})
 			require.ErrorIs(t, err, crash)
-			require.ErrorContains(t, assembly.BackupSource(ctx, true).Write(ctx, io.Discard), "merge-items")
+			require.ErrorContains(t, assembly.Backups().Source(ctx, true).Write(ctx, io.Discard), "merge-items")
 			stored, err := broken.Records.Recorder.PutItemMerge(ctx, item("a"), item("c"), false)
 			require.NoError(t, err)
 			require.False(t, stored, "a concurrent merge into another item")
 			assembly.ResumeItemMerges(ctx)
-			require.NoError(t, assembly.BackupSource(ctx, true).Write(ctx, io.Discard))
+			require.NoError(t, assembly.Backups().Source(ctx, true).Write(ctx, io.Discard))
 			counts("b", `{"views":1,"up":1,"down":1}`)
 
 			// Earlier versions kept no record, and their merges still count once.
@@ -59,7 +59,7 @@ func TestMergesKeepTheRules(t *testing.T) {
 			_, err = assembly.MergeItems(ctx, itemmerge.Request{From: item("a"), Into: item("c")})
 			require.ErrorContains(t, err, "already merged")
 
-			work, err := erase.New(assembly.Erasures, erase.Config{Users: []likes.UserID{user("guest")}, Into: user("ann"), PerSecond: 1000},
+			work, err := erase.New(assembly.Tier.Erasures, erase.Config{Users: []likes.UserID{user("guest")}, Into: user("ann"), PerSecond: 1000},
 				func(likes.UserID, store.Erasure) error { return nil })
 			require.NoError(t, err)
 			_, err = work.Run(ctx)

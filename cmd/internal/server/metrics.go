@@ -76,10 +76,10 @@ func gauges(m *telemetry.Metrics, tier func() *service.Assembly) {
 	behind := func(of func(tier3.Behind) float64) func() float64 {
 		return func() (worst float64) {
 			a := tier()
-			if a.Behind == nil {
+			if a.Tier.Behind == nil {
 				return 0
 			}
-			for _, b := range a.Behind() {
+			for _, b := range a.Tier.Behind() {
 				worst = max(worst, of(b))
 			}
 			return worst
@@ -105,46 +105,46 @@ func gauges(m *telemetry.Metrics, tier func() *service.Assembly) {
 		return cacheBacklog(tier()).Seconds()
 	})
 	m.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it also grows while nothing is written.", func() float64 {
-		return tier().ReplicaLag().Seconds()
+		return tier().Tier.ReplicaLag().Seconds()
 	})
 	m.Gauge("likectl_oldest_snapshot_seconds", "How long a transaction or a replica has kept Postgres from removing old row versions.", func() float64 {
-		return tier().OldestSnapshot().Seconds()
+		return tier().Tier.OldestSnapshot().Seconds()
 	})
 
 	// This instance.
 	m.Gauge("likectl_instance_lease_seconds", "Time left on the lease of this instance's id.", func() float64 {
 		a := tier()
-		if a.Held == nil {
+		if a.Tier.Held == nil {
 			return 0
 		}
-		return a.Held().Seconds()
+		return a.Tier.Held().Seconds()
 	})
-	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(tier().Queued()) })
+	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(tier().Tier.Queued()) })
 	m.Gauge("likectl_sharded_counters", "Hot counters that have shards, as this aggregator last saw them.", func() float64 {
 		a := tier()
-		if a.Sharded == nil {
+		if a.Tier.Sharded == nil {
 			return 0
 		}
-		return float64(a.Sharded())
+		return float64(a.Tier.Sharded())
 	})
 
 	// Recounts after a restart or failover.
 	m.Gauge("likectl_recount_records", "Log records whose counters are still to be recounted after a restart or failover of Postgres.", func() float64 {
-		left, _ := tier().Recounts()
+		left, _ := tier().Tier.Recounts()
 		return float64(left)
 	})
 	m.Gauge("likectl_recount_incomplete", "Databases whose counts may be wrong because the log lacks records for their recount.", func() float64 {
-		_, incomplete := tier().Recounts()
+		_, incomplete := tier().Tier.Recounts()
 		return float64(incomplete)
 	})
 
 	// Bloom filters.
 	filter := func() (keys, bytes int64) {
 		a := tier()
-		if a.FilterSize == nil {
+		if a.Tier.FilterSize == nil {
 			return 0, 0
 		}
-		return a.FilterSize()
+		return a.Tier.FilterSize()
 	}
 	m.Gauge("likectl_filter_edges", "Edges in the service's Bloom filters.", func() float64 {
 		keys, _ := filter()
@@ -159,7 +159,7 @@ func gauges(m *telemetry.Metrics, tier func() *service.Assembly) {
 // cacheBacklog returns the age of the oldest change that waits for Redis to come back. It asks the database, because the
 // repair passes that count such changes do not run during the outage.
 func cacheBacklog(a *service.Assembly) time.Duration {
-	if !slices.ContainsFunc(a.Backends, func(b *breaker.Backend) bool { return b.Name() == "redis" && !b.Up() }) {
+	if !slices.ContainsFunc(a.Tier.Backends, func(b *breaker.Backend) bool { return b.Name() == "redis" && !b.Up() }) {
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second) //nolint:forbidigo // a gauge has no context
@@ -177,10 +177,10 @@ func (s *Server) feedGauges() {
 
 // appliedAge returns the age of the databases' progress through the log. It is 0 if there is no log, or if that is unknown.
 func appliedAge(a *service.Assembly) time.Duration {
-	if a.Applied == nil {
+	if a.Tier.Applied == nil {
 		return 0
 	}
-	applied := a.Applied()
+	applied := a.Tier.Applied()
 	if applied.IsZero() {
 		return 0
 	}

@@ -23,7 +23,7 @@ func TestStoppedWithOperationsInTheSpool(t *testing.T) {
 	cfg.Listen, cfg.AdminListen = "127.0.0.1:0", "127.0.0.1:0"
 	s, err := Open(t.Context(), cfg, slog.New(slog.NewTextHandler(&log, nil)), false)
 	require.NoError(t, err)
-	s.assembly().Spool = spooled(3)
+	s.assembly().Tier.Spool = spooled(3)
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	require.NoError(t, s.Serve(ctx))

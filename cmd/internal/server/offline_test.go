@@ -74,7 +74,7 @@ func requireGone(t *testing.T, cfg config.Config, ann likes.UserID) {
 	other := cfg.In(cfg.Regions[1])
 	r, err := service.OpenStores(t.Context(), other, tiermove.Databases, nil)
 	require.NoError(t, err)
-	require.NoError(t, tables.WalkEdges(t.Context(), r.Region().Registers, nil, 100, func(rs []store.SlotEdge, _ []byte) error {
+	require.NoError(t, tables.WalkEdges(t.Context(), r.Databases.Region().Registers, nil, 100, func(rs []store.SlotEdge, _ []byte) error {
 		require.False(t, slices.ContainsFunc(rs, func(e store.SlotEdge) bool { return e.User == ann }))
 		return nil
 	}))
@@ -89,8 +89,8 @@ func dropProfile(t *testing.T, cfg config.Config) {
 	t.Helper()
 	r, err := service.OpenStores(t.Context(), cfg, tiermove.Databases, nil)
 	require.NoError(t, err)
-	require.NoError(t, r.Region().Databases[0].Tables().SetNote(t.Context(), "profile", ""))
-	require.NoError(t, r.Region().Tables().SetNote(t.Context(), tier5.TopologyNote, ""))
+	require.NoError(t, r.Databases.Region().Databases[0].Tables().SetNote(t.Context(), "profile", ""))
+	require.NoError(t, r.Databases.Region().Tables().SetNote(t.Context(), tier5.TopologyNote, ""))
 	require.NoError(t, r.Close(t.Context()))
 }
 
@@ -112,10 +112,10 @@ func TestACommandOnStoppedRegionsReachesAllOfThem(t *testing.T) {
 
 		home, err := service.Assemble(t.Context(), byFolder(cfg.Data), service.Options{})
 		require.NoError(t, err)
-		has, err := home.Erasures.Remains(t.Context(), ann)
+		has, err := home.Tier.Erasures.Remains(t.Context(), ann)
 		require.NoError(t, err)
 		require.EqualValues(t, 1, has.Edges, "the other region had acknowledged it")
-		eraseUser(t, home.Erasures, ann)
+		eraseUser(t, home.Tier.Erasures, ann)
 		require.NoError(t, home.Close(t.Context()))
 		requireGone(t, cfg, ann)
 	}
@@ -126,7 +126,7 @@ func TestOwnersFixTheKindOfUserIDs(t *testing.T) {
 	assembly, err := service.Assemble(t.Context(), cfg, service.Options{Create: true, Register: true})
 	require.NoError(t, err)
 	items := []tables.Row{{N: [9]int64{1, 1, 0}}, {N: [9]int64{1, 2, 7}}} // only the second has an owner
-	require.NoError(t, assembly.Tables()[0].Write(t.Context(), tables.Batch{Table: tables.Items, Put: items}))
+	require.NoError(t, assembly.Databases.Tables()[0].Write(t.Context(), tables.Batch{Table: tables.Items, Put: items}))
 	require.NoError(t, assembly.Close(t.Context()))
 
 	cfg.IDs.Users = "text"
@@ -141,7 +141,7 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 	home, err := service.Assemble(ctx, cfg, service.Options{})
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
-		counts, err := home.EmbeddedRegions()[1].Stores.Region(cfg).Counts(ctx, []store.Key{{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}}})
+		counts, err := home.Regions.Embedded()[1].Stores.Region(cfg).Counts(ctx, []store.Key{{Counter: cfg.Counters["heart"].Stored(), Item: likes.Item{Type: 1, ID: 1}}})
 		return err == nil && counts[0].N == 1
 	}, time.Minute, 20*time.Millisecond)
 	// An earlier release let a command that knew only the home region erase.
@@ -151,14 +151,14 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 		require.NoError(t, home.Close(ctx))
 		r, err := service.OpenStores(ctx, cfg, tiermove.Databases, nil)
 		require.NoError(t, err)
-		_, err = r.Region().Adopt(ctx, tier5.Topology{Revision: revision, Home: cfg.Home(), Regions: regions.RegionNames()})
+		_, err = r.Databases.Region().Adopt(ctx, tier5.Topology{Revision: revision, Home: cfg.Home(), Regions: regions.RegionNames()})
 		require.NoError(t, errors.Join(err, r.Close(ctx)))
 	}
 	closeWith(1, alone)
 	home, err = service.Assemble(ctx, alone, service.Options{})
 	require.NoError(t, err)
-	eraseUser(t, home.Erasures, ann)
-	eraseUser(t, home.Erasures, idle)
+	eraseUser(t, home.Tier.Erasures, ann)
+	eraseUser(t, home.Tier.Erasures, idle)
 	closeWith(2, cfg)
 
 	home, err = service.Assemble(ctx, cfg, service.Options{KeepBacklog: true}) // the other region is not running
@@ -171,8 +171,8 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 
 	home, err = service.Assemble(ctx, cfg, service.Options{})
 	require.NoError(t, err)
-	eraseUser(t, home.Erasures, ann)
-	eraseUser(t, home.Erasures, idle)
+	eraseUser(t, home.Tier.Erasures, ann)
+	eraseUser(t, home.Tier.Erasures, idle)
 	require.NoError(t, home.Close(ctx))
 	requireGone(t, cfg, ann)
 }
@@ -181,12 +181,12 @@ func TestAnErasureCoversTheCountersOfOtherProcesses(t *testing.T) {
 	ctx, assembly := t.Context(), serveText(t, "4", nil)[0].assembly()
 	edge := likes.Edge{Counter: likes.ConfiguredCounter(61, false), Item: likes.Item{Type: 1, ID: 1}, User: 1}
 	added := []tables.Row{{N: [9]int64{int64(edge.Counter)}, Bytes: "newer"}}
-	require.NoError(t, assembly.Tables()[0].Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added}))
-	require.NoError(t, assembly.Service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 1)}})[0].Err)
+	require.NoError(t, assembly.Databases.Tables()[0].Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added}))
+	require.NoError(t, assembly.Tier.Service.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: edge, Fixed: likes.ClockAt(time.Now(), 1)}})[0].Err)
 	require.NoError(t, assembly.Barrier(ctx))
 
-	has, err := assembly.Erasures.Remains(ctx, edge.User)
+	has, err := assembly.Tier.Erasures.Remains(ctx, edge.User)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, has.Edges)
-	require.EqualValues(t, 1, eraseUser(t, assembly.Erasures, edge.User).Removed.Edges)
+	require.EqualValues(t, 1, eraseUser(t, assembly.Tier.Erasures, edge.User).Removed.Edges)
 }

@@ -48,7 +48,7 @@ func (w writers) mergeItems(from, into string) {
 }
 
 func (w writers) mergeUsers(from, into string) {
-	work, err := erase.New(w.s.assembly().Erasures, erase.Config{Users: []likes.UserID{w.userID(from)}, Into: w.userID(into), PerSecond: 1000},
+	work, err := erase.New(w.s.assembly().Tier.Erasures, erase.Config{Users: []likes.UserID{w.userID(from)}, Into: w.userID(into), PerSecond: 1000},
 		func(likes.UserID, store.Erasure) error { return nil })
 	require.NoError(w.t, err)
 	_, err = work.Run(w.t.Context())
@@ -59,10 +59,10 @@ func (w writers) mergeUsers(from, into string) {
 func (w writers) reactions(user, item string) map[string]time.Time {
 	assembly, all := w.s.assembly(), map[string]time.Time{}
 	require.NoError(w.t, assembly.Barrier(w.t.Context()))
-	for _, c := range assembly.Counters().Sets() {
+	for _, c := range assembly.Databases.Counters().Sets() {
 		var r [1]likes.Register
-		if require.NoError(w.t, assembly.Store.Registers(w.t.Context(), c, w.userID(user), []likes.Item{w.item(item)}, r[:])); r[0].Liked {
-			all[assembly.Counters().Name(c)] = r[0].LikedAt
+		if require.NoError(w.t, assembly.Tier.Store.Registers(w.t.Context(), c, w.userID(user), []likes.Item{w.item(item)}, r[:])); r[0].Liked {
+			all[assembly.Databases.Counters().Name(c)] = r[0].LikedAt
 		}
 	}
 	return all

@@ -58,11 +58,11 @@ func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) 
 	require.NoError(t, assembly.Barrier(ctx))
 
 	t.Run("the log", func(t *testing.T) {
-		require.NoError(t, assembly.EditProfile(ctx, func(p *settings.Profile) { p.Tier = 3 }))
+		require.NoError(t, assembly.Databases.EditProfile(ctx, func(p *settings.Profile) { p.Tier = 3 }))
 		require.Equal(t, cli.Usage, cli.CodeOf(assembly.Barrier(ctx)))
-		require.ErrorContains(t, assembly.Erasures.BeginErase(ctx, []likes.UserID{1}, 2), "does not name its log")
+		require.ErrorContains(t, assembly.Tier.Erasures.BeginErase(ctx, []likes.UserID{1}, 2), "does not name its log")
 
-		eraseUser(t, assembly.Erasures, 3)
+		eraseUser(t, assembly.Tier.Erasures, 3)
 		require.NoError(t, assembly.Postgres[0].EraseDirty(ctx, 3, func([]likes.Edge) error { return nil })) // as an aggregator does, however far it lags
 		assembly.Secret = make([]byte, 32)
 		receipts, err := assembly.Receipts(cfg)
@@ -71,8 +71,8 @@ func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) 
 		require.ErrorContains(t, err, "may still wait in the log")
 	})
 	t.Run("the regions", func(t *testing.T) {
-		require.NoError(t, assembly.EditProfile(ctx, func(p *settings.Profile) { p.Tier, p.Regions = 5, []string{"a", "b"} }))
-		require.ErrorContains(t, assembly.Erasures.BeginErase(ctx, []likes.UserID{1}, 0), "one region of tier 5")
+		require.NoError(t, assembly.Databases.EditProfile(ctx, func(p *settings.Profile) { p.Tier, p.Regions = 5, []string{"a", "b"} }))
+		require.ErrorContains(t, assembly.Tier.Erasures.BeginErase(ctx, []likes.UserID{1}, 0), "one region of tier 5")
 		_, err := service.Assemble(ctx, cfg, service.Options{})
 		require.Equal(t, cli.Usage, cli.CodeOf(err))
 	})

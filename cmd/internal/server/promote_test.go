@@ -22,7 +22,7 @@ func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	first, all := servers[0].assembly(), servers[0].assembly().AsSide().Embedded
 	us, ap := caller{t, servers[0], "backend"}, caller{t, servers[2], "backend"}
 	running := func() []*tier5.Stores {
-		return tables.Map(first.EmbeddedRegions(), func(r service.EmbeddedRegion) *tier5.Stores { return r.Region() })
+		return tables.Map(first.Regions.Embedded(), func(r service.EmbeddedRegion) *tier5.Stores { return r.Databases.Region() })
 	}
 	promote := func(region int, lost, execute bool) (regionsync.Promoted, error) {
 		topology, err := running()[0].Topology(ctx)
@@ -39,7 +39,7 @@ func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	require.NoError(t, first.Stores.Regions.Refresh(ctx))
 	require.Contains(t, us.call("GET", count+"a", ""), "200 ", "a planned promotion interrupts no reads")
 
-	first.StopRegionWorkers()
+	first.Regions.StopWorkers()
 	ap.until("200 ", "PUT", "/v1/blocks", block)
 	ap.until("200 ", "DELETE", "/v1/items", post("gone"))
 	ap.until("202 ", "DELETE", "/v1/users/eve", "")
@@ -65,7 +65,7 @@ func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	require.Equal(t, int64(2), done.Epoch)
 	require.Positive(t, dry.Rows)
 	require.GreaterOrEqual(t, done.Rows, dry.Rows, "the dry run copied nothing") // the erasure goes on meanwhile
-	first.StartRegionWorkers(ctx, servers[0].host.RegionMetrics(), func() {})
+	first.Regions.StartWorkers(ctx, first.Tier, first.Migration, servers[0].host.RegionMetrics(), func() {})
 	ap.until("200 ", "DELETE", "/v1/items", post("later"))
 
 	_, err = all.Start(ctx, "eu-west")
@@ -111,15 +111,15 @@ func checkVerification(t *testing.T, all []*tier5.Stores) {
 func TestARegionThatMissedAPromotionServesOnlyTheNewCatalog(t *testing.T) {
 	t.Parallel()
 	ctx, servers := t.Context(), serveText(t, "5", nil)
-	all, home, returning := servers[0].assembly().AsSide().Embedded, servers[0].assembly().Region(), servers[1].assembly()
-	returning.StopRegionWorkers()
+	all, home, returning := servers[0].assembly().AsSide().Embedded, servers[0].assembly().Databases.Region(), servers[1].assembly()
+	returning.Regions.StopWorkers()
 	running := caller{t, servers[2], "ann"}
-	running.s.assembly().StopRegionWorkers()
+	running.s.assembly().Regions.StopWorkers()
 	topology, err := home.Topology(ctx)
 	require.NoError(t, err)
 	topology.Epoch++
 	for _, s := range servers {
-		_, err = s.assembly().Region().Adopt(ctx, topology)
+		_, err = s.assembly().Databases.Region().Adopt(ctx, topology)
 		require.NoError(t, err)
 	}
 	_, err = all.Stop(ctx, "eu-west")
@@ -130,7 +130,8 @@ func TestARegionThatMissedAPromotionServesOnlyTheNewCatalog(t *testing.T) {
 	require.NoError(t, running.s.assembly().Stores.Regions.Refresh(ctx))
 	require.Contains(t, running.call("GET", gone, ""), "503 ")
 	running.until("503 ", "GET", "/readyz", "")
-	running.s.assembly().StartRegionWorkers(ctx, running.s.host.RegionMetrics(), func() {})
+	a := running.s.assembly()
+	a.Regions.StartWorkers(ctx, a.Tier, a.Migration, running.s.host.RegionMetrics(), func() {})
 	running.until("200 ", "GET", "/readyz", "")
 	require.Contains(t, running.call("GET", gone, ""), "404 ")
 

@@ -24,8 +24,8 @@ func (s *stack) startReconciler() error {
 		Sample: c.Sample, Every: c.Every, Tolerance: c.Tolerance,
 		BigEvery: c.BigEvery, BigTolerance: c.BigTolerance, PerSecond: c.MaxRate,
 	}, reconcile.Deps{
-		Auditor: a.Auditor, Sampler: a.Sampler, Locks: a.JobLocks, Recent: s.recent, Log: s.log,
-		Cache: a.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled, Cached: s.metrics.CacheCompared,
+		Auditor: a.Tier.Auditor, Sampler: a.Tier.Sampler, Locks: a.Tier.JobLocks, Recent: s.recent, Log: s.log,
+		Cache: a.Tier.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled, Cached: s.metrics.CacheCompared,
 	})
 	if err == nil {
 		s.Workers.Push("scheduled reconcile", schedule.Close)

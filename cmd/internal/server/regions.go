@@ -49,7 +49,7 @@ func (s *Server) ServeRegion(ctx context.Context, of config.Config, n int) (r se
 // regions returns this server, followed by the servers of the other embedded regions.
 func (s *Server) regions() []*Server {
 	all := []*Server{s}
-	for _, r := range s.assembly().EmbeddedRegions() {
+	for _, r := range s.assembly().Regions.Embedded() {
 		if other, ok := r.Server.(*Server); ok && other != s {
 			all = append(all, other)
 		}
@@ -61,7 +61,7 @@ func (s *Server) regions() []*Server {
 func (s *Server) migrate(ctx context.Context, q migrate.Request) (migrate.Status, error) {
 	status, err := s.host.Migrate(ctx, q)
 	status.URLs = map[string]string{}
-	for _, r := range s.assembly().EmbeddedRegions() {
+	for _, r := range s.assembly().Regions.Embedded() {
 		if server, ok := r.Server.(*Server); ok && server.Addr() != "" {
 			status.URLs[r.Config.Region] = "http://" + server.Addr()
 		}

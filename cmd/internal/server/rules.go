@@ -43,7 +43,7 @@ func (s *Server) restoreRules(ctx context.Context) {
 
 func (s *Server) recordRules(ctx context.Context) {
 	a := s.assembly()
-	if err := a.WhenAnswered(ctx, a.RecordServer); err != nil { // not fatal: a read-only database can still serve reads
+	if err := a.Tier.WhenAnswered(ctx, a.RecordServer); err != nil { // not fatal: a read-only database can still serve reads
 		s.log.Warn("the store's record of its tier and rules was not updated; commands go by the earlier one until the next start", "error", err)
 	}
 }

@@ -199,7 +199,7 @@ func (s *Server) Serve(ctx context.Context) error {
 		s.log.Warn("stopped: accepted writes still wait in the spool; keep the data folder and start an instance on it to apply them",
 			"operations", waiting, "data", s.cfg.Data)
 	case err == nil:
-		s.log.Info("stopped: every acknowledged write is " + s.assembly().Service.Contract().Ack.String())
+		s.log.Info("stopped: every acknowledged write is " + s.assembly().Tier.Service.Contract().Ack.String())
 	}
 	return err
 }
@@ -227,4 +227,4 @@ func (s *Server) announceStop() error {
 }
 
 // Side returns the tier that serves, which a migration may have changed.
-func (s *Server) Side() migrate.Side { return s.assembly().Side }
+func (s *Server) Side() migrate.Side { return s.assembly().Migration.Side }

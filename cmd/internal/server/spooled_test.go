@@ -38,8 +38,8 @@ func TestServer_TakesErasedUsersOutOfItsSpool(t *testing.T) {
 	require.NoError(t, s.Close(t.Context()))
 	assembly, err := service.Assemble(t.Context(), cfg, service.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
-	require.NoError(t, assembly.Users.BeginErase(t.Context(), []likes.UserID{elsewhere}, 0))
-	_, err = assembly.Users.StepErase(t.Context(), elsewhere, 10)
+	require.NoError(t, assembly.Tier.Users.BeginErase(t.Context(), []likes.UserID{elsewhere}, 0))
+	_, err = assembly.Tier.Users.StepErase(t.Context(), elsewhere, 10)
 	require.NoError(t, err)
 	require.NoError(t, assembly.Close(t.Context()))
 

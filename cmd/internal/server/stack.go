@@ -71,10 +71,10 @@ func (s *stack) startWorkers(ctx context.Context) error {
 	s.Workers.Go(ctx, "item merges", s.Assembly.ResumeItemMerges)
 	if waiting := s.Assembly.LocalSpool(); waiting != nil {
 		waiting.ResolveWith(s.Assembly.Codec.Resolver)
-		s.Workers.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.Assembly.Users, s.log) })
-		if !s.Assembly.Side.Needs().Cache {
+		s.Workers.Go(ctx, "spool's erasures", func(ctx context.Context) { waiting.ForgetErased(ctx, s.Assembly.Tier.Users, s.log) })
+		if !s.Assembly.Migration.Side.Needs().Cache {
 			s.Workers.Go(ctx, "spool", func(ctx context.Context) {
-				spool.Replay(ctx, waiting, spoolEvery, func() bool { return true }, s.Assembly.CheckSpooled(s.Assembly.Service.Apply), s.metrics.Replayed)
+				spool.Replay(ctx, waiting, spoolEvery, func() bool { return true }, s.Assembly.Tier.CheckSpooled(s.Assembly.Tier.Service.Apply), s.metrics.Replayed)
 			})
 		}
 	}
@@ -107,7 +107,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 	s.Opened.Go(ctx, "renewal of items", loader.Renew)
 	return httpapi.New(httpapi.Config{
 		// The data.
-		Service:      s.Assembly.Service,
+		Service:      s.Assembly.Tier.Service,
 		Writer:       s.Assembly.Writer(),
 		Catalog:      catalog,
 		CheckCatalog: s.checkStore,
@@ -118,7 +118,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		Counters:     service.APICounters(s.cfg),
 		Versions:     versions,
 		MergeTargets: s.Assembly.MergeTargets,
-		LateRegions:  s.Assembly.LateRegions,
+		LateRegions:  s.Assembly.Regions.Late,
 
 		// Access control.
 		Auth:         s.tokens,
@@ -182,7 +182,7 @@ func (s *stack) demoPage() http.Handler {
 
 // checkStore fails while no request may use the store.
 func (s *stack) checkStore(ctx context.Context) error {
-	if err := s.Assembly.CheckStarted(ctx); err != nil {
+	if err := s.Assembly.Tier.CheckStarted(ctx); err != nil {
 		return err
 	}
 	return s.CheckCatalog(ctx)
@@ -191,7 +191,7 @@ func (s *stack) checkStore(ctx context.Context) error {
 // onceStarted keeps commands away from a database that the server has yet to check.
 func (s *stack) onceStarted(next http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if err := s.Assembly.CheckStarted(r.Context()); err != nil {
+		if err := s.Assembly.Tier.CheckStarted(r.Context()); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
@@ -203,14 +203,14 @@ func (s *stack) onceStarted(next http.Handler) http.HandlerFunc {
 func (s *stack) adminHandler() http.Handler {
 	mux := httpapi.NewAdmin(s.Health)
 	config := adminapi.Config{
-		Service:     ruledService{s.Assembly.Service, s.Assembly.Writer()},
+		Service:     ruledService{s.Assembly.Tier.Service, s.Assembly.Writer()},
 		Groups:      s.Assembly.Writer().Groups,
 		Votes:       s.Assembly.Conflicts(),
 		ScanIDs:     s.Assembly.ScanIDs,
-		Auditor:     s.Assembly.Auditor,
-		Walker:      s.Assembly.Walker,
+		Auditor:     s.Assembly.Tier.Auditor,
+		Walker:      s.Assembly.Tier.Walker,
 		Hot:         s.hot,
-		Shards:      s.Assembly.Shards,
+		Shards:      s.Assembly.Tier.Shards,
 		Erasures:    s.erasures,
 		Types:       s.cfg.Items.Types,
 		Authorize:   adminapi.AdminOnly(s.tokens),
@@ -218,10 +218,10 @@ func (s *stack) adminHandler() http.Handler {
 		Transfer:    s.Assembly,
 		StoreName:   s.Assembly.StoreName,
 		IDs:         s.Assembly.Codec,
-		Counters:    s.Assembly.Counters,
+		Counters:    s.Assembly.Databases.Counters,
 		MergeItems:  s.Assembly.MergeItems,
 		Checkpoints: s.Assembly.Checkpoints(),
-		Cache:       s.Assembly.Cache,
+		Cache:       s.Assembly.Tier.Cache,
 		Uncache:     s.Assembly.Uncache,
 		Drifted:     s.metrics.Drifted,
 		Reconciled:  s.metrics.Reconciled,
@@ -231,10 +231,10 @@ func (s *stack) adminHandler() http.Handler {
 	}
 
 	backup := func(ctx context.Context, w io.Writer, noWait bool) error {
-		return s.Assembly.BackupSource(ctx, noWait).Write(ctx, w)
+		return s.Assembly.Backups().Source(ctx, noWait).Write(ctx, w)
 	}
 	routes := adminapi.New(config).WithCatalog(s).WithCatalogPages(s.Assembly.CatalogPage).WithBackup(backup).
-		WithSelectedChanges(s.Assembly.SelectChanges).WithModeration(s.Assembly.Moderator()).WithInspector(s.Assembly)
+		WithSelectedChanges(s.Assembly.ChangeFeed().SelectChanges).WithModeration(s.Assembly.Moderator()).WithInspector(s.Assembly.Inspector())
 	mux.Handle("/admin/v1/", s.onceStarted(routes))
 	return mux
 }
@@ -261,10 +261,10 @@ func (s *stack) WriteCatalog(ctx context.Context, b store.CatalogBatch) (store.C
 func (s *stack) activity() httpapi.Activity {
 	a := s.Assembly
 	databases := func() tables.Databases {
-		return tables.Databases{Stores: a.Tables(), Slots: a.Stores.Ledgers("").Slots}
+		return tables.Databases{Stores: a.Databases.Tables(), Slots: a.Stores.Ledgers("").Slots}
 	}
 	routes := httpapi.Activity{
-		Followed: followed.Finder{Databases: databases, Registers: a.Stores.Registers, Edges: a.Store, Catalog: a.Catalog}.Find,
+		Followed: followed.Finder{Databases: databases, Registers: a.Stores.Registers, Edges: a.Tier.Store, Catalog: a.Tier.Catalog}.Find,
 		Draining: s.Draining,
 	}
 	if s.cfg.Changes.Enabled {
@@ -272,7 +272,7 @@ func (s *stack) activity() httpapi.Activity {
 		routes.FilteredChanges = s.Feed.ReadFiltered
 	}
 	if service.Ranks(s.cfg) {
-		lists := a.NewLists(s.Feed)
+		lists := a.ChangeFeed().NewLists(s.Feed)
 		routes.Top = lists.Read
 		routes.History = lists.History
 		routes.Topic = lists.Topic

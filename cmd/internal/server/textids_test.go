@@ -75,7 +75,7 @@ func collideHashes(t *testing.T) {
 
 // settle returns when a server's reads show all that it has acknowledged.
 func settle(ctx context.Context, a *service.Assembly) error {
-	for stored := (time.Time{}); a.Applied != nil && (stored.IsZero() || !a.Applied().After(stored)); {
+	for stored := (time.Time{}); a.Tier.Applied != nil && (stored.IsZero() || !a.Tier.Applied().After(stored)); {
 		if stored.IsZero() && tiertest.Applied(ctx, a.Tier, &a.Stores) == nil {
 			stored = time.Now()
 		}
@@ -83,8 +83,8 @@ func settle(ctx context.Context, a *service.Assembly) error {
 			return err
 		}
 	}
-	if a.Flush != nil {
-		if _, err := a.Flush(ctx); err != nil {
+	if a.Tier.Flush != nil {
+		if _, err := a.Tier.Flush(ctx); err != nil {
 			return err
 		}
 	}

@@ -16,7 +16,7 @@ func (s *Server) watchSpools(ctx context.Context) {
 	var count atomic.Int64
 	s.metrics.Gauge("likectl_unknown_spools", "Instances that went silent without reporting an empty spool.", func() float64 { return float64(count.Load()) })
 	poll := func(ctx context.Context) error {
-		unknown, err := migrate.UnknownSpools(ctx, s.assembly().Registry())
+		unknown, err := migrate.UnknownSpools(ctx, s.assembly().Migration.Registry)
 		if err == nil {
 			count.Store(int64(len(unknown)))
 		}

@@ -68,7 +68,7 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 		}
 		guest, member := user("guest"), user("member")
 		merge := func(ctx context.Context) error {
-			return assembly.Erasures.BeginErase(ctx, []likes.UserID{guest}, member)
+			return assembly.Tier.Erasures.BeginErase(ctx, []likes.UserID{guest}, member)
 		}
 		waits := func(work func(context.Context) error) {
 			ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
@@ -121,7 +121,7 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 		ann.until("202 {", "DELETE", "/v1/like", post("ahead"))
 		pg.Start(t)
 		require.Eventually(t, func() bool { return assembly.Barrier(ctx) == nil }, time.Minute, 50*time.Millisecond)
-		left, err := assembly.Store.Likers(ctx, likes.Likes, likes.Item{Type: 1, ID: likes.ItemID(ann.key(ids.Items, "ahead"))}, 0, 1)
+		left, err := assembly.Tier.Store.Likers(ctx, likes.Likes, likes.Item{Type: 1, ID: likes.ItemID(ann.key(ids.Items, "ahead"))}, 0, 1)
 		require.NoError(t, err)
 		require.Empty(t, left, "a spooled unlike beats a row dated in the future")
 	})

@@ -90,7 +90,7 @@ func TestViewsShowWhatTheAPIShows(t *testing.T) {
 			}})[0]
 			ctx, assembly, db, w := t.Context(), s.assembly(), openSQL(t, s), writers{caller{t, s, ""}}
 			w.load("7,1,likes,2024-01-02T03:04:05.000006Z", "8,1,likes,", "7,1,👍,1998-06-01", "8,1,down,2024-01-01", "9,2,down,2024-01-01", "8,3,down,2024-01-01")
-			eraseUser(t, assembly.Erasures, w.userID("9"))
+			eraseUser(t, assembly.Tier.Erasures, w.userID("9"))
 			total := func(c likes.Counter, item string, n int64) store.StartingTotal {
 				return store.StartingTotal{Key: store.Key{Counter: c, Item: w.item(item)}, N: n}
 			}
@@ -117,14 +117,14 @@ func TestViewsShowWhatTheAPIShows(t *testing.T) {
 				{Item: w.item("3"), User: w.userID("8"), Level: visibility.Private, State: visibility.Deleted},
 			}})
 			require.NoError(t, err)
-			eraseUser(t, assembly.Erasures, w.userID("8"))
+			eraseUser(t, assembly.Tier.Erasures, w.userID("8"))
 			require.ElementsMatch(t, []string{"post 1 7 go public live", "post 2 <nil> <nil> followers hidden", "post 3 <nil> <nil> private deleted"},
 				db.rows("select item_type, item_id, owner_id, topic, visibility, state from likectl_items"))
 			require.Equal(t, []string{"1"}, db.rows("select item_id from likectl_items where locked and owner_id = '7'"))
 
-			require.NoError(t, assembly.EditProfile(ctx, func(p *settings.Profile) { p.Tier = 3 }))
+			require.NoError(t, assembly.Databases.EditProfile(ctx, func(p *settings.Profile) { p.Tier = 3 }))
 			db.refuses("only at tiers 1 and 2")
-			require.NoError(t, assembly.Tables()[0].SetNote(ctx, tables.Closed, "moved"))
+			require.NoError(t, assembly.Databases.Tables()[0].SetNote(ctx, tables.Closed, "moved"))
 			db.refuses("out of service")
 		})
 	}
@@ -152,7 +152,7 @@ func TestViewsKeepTheirGrantsAndDependents(t *testing.T) {
 	require.ErrorContains(t, db.QueryRow("table public.likectl_likes").Scan(), "permission denied")
 	require.ErrorContains(t, db.QueryRow("table public.likectl_items").Scan(), "permission denied")
 	db.exec("reset role; reset search_path")
-	require.NoError(t, s.assembly().RecordIDs(ctx, ids.Text{}))
+	require.NoError(t, s.assembly().Databases.RecordIDs(ctx, ids.Text{}))
 	db.refuses("other types of ids")
 }
 

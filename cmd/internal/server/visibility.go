@@ -58,21 +58,21 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 	guardConfig.Source = databases
 	guardConfig.Relations = databases
 	guardConfig.Rows = databases
-	guardConfig.Do = a.Guarded
+	guardConfig.Do = a.Tier.Guarded
 	guardConfig.Journal = a.Journal
 	guardConfig.Records = a.Records()
-	guardConfig.Sharing = a.Sharing()
+	guardConfig.Sharing = a.Tier.Sharing()
 	if len(a.Postgres) > 0 {
 		guardConfig.Blocking = a.Postgres[0].Blocking
 	}
 	guardConfig.Home = a.Stores.HomeOf
-	guardConfig.Standby = a.Standby
-	guardConfig.StandbyDo = a.StandbyGuarded
-	guardConfig.StandbyComplete = a.StandbyComplete
+	guardConfig.Standby = a.Tier.Standby
+	guardConfig.StandbyDo = a.Tier.StandbyGuarded
+	guardConfig.StandbyComplete = a.Tier.StandbyComplete
 
 	g, err := visibility.New(guardConfig)
-	if err == nil && a.Guarded != nil { // this tier keeps serving while its database is down
-		a.UseGuard(g)
+	if err == nil && a.Tier.Guarded != nil { // this tier keeps serving while its database is down
+		a.Tier.UseGuard(g)
 		s.Opened.Go(ctx, "look for restrictions", g.Watch)
 	}
 	return g, err
@@ -81,7 +81,7 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 // followJournal starts to poll the journal of changes, to keep the caches of visibility data and text ids current.
 // The polling stops when s is closed.
 func (s *stack) followJournal(ctx context.Context) {
-	follower, readers := s.Assembly.Journal, s.Assembly.Journals()
+	follower, readers := s.Assembly.Journal, s.Assembly.Tier.Journals()
 	if s.Assembly.Stores.Answered() {
 		follower.PollAll(ctx, readers) // the first poll clears the caches, so do it before requests fill them
 	}

@@ -42,12 +42,12 @@ func TestABackupOfTier4KeepsOneVoteOfASwitch(t *testing.T) {
 	}
 	vote("ann", "both", "up")
 	vote("ann", "neither", "down")
-	source := assembly.BackupSource(ctx, false)
+	source := assembly.Backups().Source(ctx, false)
 	source.Registers = tornRegisters{source.Registers, likes.ConfiguredCounter(10, false), func() {
 		vote("ann", "both", "down")
 		vote("ann", "neither", "up")
 		vote("gone", "neither", "up")
-		eraseUser(t, assembly.Erasures, likes.UserID(caller{t, s, ""}.key(ids.Users, "gone")))
+		eraseUser(t, assembly.Tier.Erasures, likes.UserID(caller{t, s, ""}.key(ids.Users, "gone")))
 		require.NoError(t, assembly.Barrier(ctx))
 	}}
 	var file bytes.Buffer
@@ -58,7 +58,7 @@ func TestABackupOfTier4KeepsOneVoteOfASwitch(t *testing.T) {
 	data := t.TempDir()
 	empty, err := service.Assemble(ctx, byFolder(data), service.Options{Create: true, Restore: true, KeepBacklog: true})
 	require.NoError(t, err)
-	target, err := empty.RestoreTarget(ctx)
+	target, err := empty.Backups().RestoreTarget(ctx)
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(target.Restore(ctx, &file, sum, new(backup.Progress)), empty.Close(ctx)))
 	settings["data"] = data

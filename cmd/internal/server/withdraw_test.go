@@ -83,7 +83,7 @@ func TestWritesFollowMerges(t *testing.T) {
 					w.write("POST", "/v1/view", post(from))
 					w.mergeItems(from, into)
 					if i > 0 { // as an earlier release restored it
-						_, _, err := assembly.Catalog.PutItem(ctx, store.ItemChange{Item: w.item(from), State: visibility.Live})
+						_, _, err := assembly.Tier.Catalog.PutItem(ctx, store.ItemChange{Item: w.item(from), State: visibility.Live})
 						require.NoError(t, err)
 					} else {
 						w.write("PUT", "/v1/items", post(from, `"state":"live"`))
@@ -111,7 +111,7 @@ func TestWritesFollowMerges(t *testing.T) {
 				w.as("eve").until("404 ", "POST", "/v1/like", post("c"))
 				require.Contains(t, w.as("guest").call("POST", "/v1/like", post("c")), "403 ")
 
-				eraseUser(t, assembly.Erasures, w.userID("bob"))
+				eraseUser(t, assembly.Tier.Erasures, w.userID("bob"))
 				require.Contains(t, w.call("POST", "/v1/blocks:batch", blocks), `"erased":[0,1]`)
 			})
 		})

@@ -47,39 +47,39 @@ func has(v any, method string) bool {
 func abilitiesOf(a *Assembly) []ability {
 	const all, none = "12345", ""
 	db := a.Stores.Databases[0]
-	rows := a.Tables()[0]
-	ledger := a.Ledgers.Databases[0]
+	rows := a.Databases.Tables()[0]
+	ledger := a.Tier.Ledgers.Databases[0]
 	edges := a.Stores.Registers
 	return []ability{
-		{"the service reads whole pages", is[likes.PageReader](a.Service), all, all},
-		{"the service reads a feed with one statement", has(a.Service, "Feed"), "1", "1"},
-		{"the service takes preloaded counts", is[preload.Counts](a.Service), "2345", "2345"},
-		{"the service reads counts from records", has(a.Service, "CountsFrom"), "2345", "2345"},
-		{"the service checks the rate limit beside its reads", has(a.Service, "ChecksAdmission"), "345", "345"},
+		{"the service reads whole pages", is[likes.PageReader](a.Tier.Service), all, all},
+		{"the service reads a feed with one statement", has(a.Tier.Service, "Feed"), "1", "1"},
+		{"the service takes preloaded counts", is[preload.Counts](a.Tier.Service), "2345", "2345"},
+		{"the service reads counts from records", has(a.Tier.Service, "CountsFrom"), "2345", "2345"},
+		{"the service checks the rate limit beside its reads", has(a.Tier.Service, "ChecksAdmission"), "345", "345"},
 
 		{"the catalog takes batches", is[store.CatalogWriter](a.GuardedCatalog()), all, all},
 		{"the catalog adds an item with its text id", has(a.GuardedCatalog(), "AddItem"), none, "1234"},
 		{"the catalog lists restricted items", is[visibility.Lister](a.Stores.All), none, all},
-		{"the catalog gives a copier each database's changes", has(a.Region().CatalogTables(), "ChangePages"), all, all},
+		{"the catalog gives a copier each database's changes", has(a.Databases.Region().CatalogTables(), "ChangePages"), all, all},
 
-		{"the store reads pages by item", is[store.PageReader](a.Store), "123", "123"},
-		{"the store keeps pages in memory", has(a.Store, "PagesInMemory"), "123", none},
-		{"the store reads several counters at once", is[store.MixedReader](a.Store), "123", "123"},
-		{"the store overlaps slow reads", coalesce.SparesOf(a.Store) != coalesce.Spares{}, none, "123"},
+		{"the store reads pages by item", is[store.PageReader](a.Tier.Store), "123", "123"},
+		{"the store keeps pages in memory", has(a.Tier.Store, "PagesInMemory"), "123", none},
+		{"the store reads several counters at once", is[store.MixedReader](a.Tier.Store), "123", "123"},
+		{"the store overlaps slow reads", coalesce.SparesOf(a.Tier.Store) != coalesce.Spares{}, none, "123"},
 
-		{"the auditor reads counts", has(a.Auditor, "Counts"), all, all},
-		{"the auditor compares busy counters", has(a.Auditor, "AuditBusy"), "45", "45"},
-		{"the auditor makes a second pass", has(a.Auditor, "InSecondPass"), "45", "45"},
-		{"the auditor finds edges without a count", has(a.Auditor, "AuditUncounted"), "45", "45"},
+		{"the auditor reads counts", has(a.Tier.Auditor, "Counts"), all, all},
+		{"the auditor compares busy counters", has(a.Tier.Auditor, "AuditBusy"), "45", "45"},
+		{"the auditor makes a second pass", has(a.Tier.Auditor, "InSecondPass"), "45", "45"},
+		{"the auditor finds edges without a count", has(a.Tier.Auditor, "AuditUncounted"), "45", "45"},
 		{"the ledger finds leftovers in the edge store", has(ledger, "FindLeftovers"), "45", "45"},
 		{"the ledger reads only stored edges", has(ledger, "StoredEdges"), "45", "45"},
 
 		// Package tiers checks the abilities of these two types.
 		{"the database has every ability of SQLite", is[*sqlite.Store](db), all, none},
 		{"the database has every ability of Postgres", is[*postgres.Store](db), none, all},
-		{"the database preloads pages", a.Sources() != nil, none, all},
-		{"the database overlaps slow preloads", a.Sources() != nil && is[coalesce.SpareSource](a.Sources()[0].Primary), none, all},
-		{"the change feed sees failovers", is[store.SlotMaps](a.NewFeed().Databases[0]), none, all},
+		{"the database preloads pages", a.Tier.Sources() != nil, none, all},
+		{"the database overlaps slow preloads", a.Tier.Sources() != nil && is[coalesce.SpareSource](a.Tier.Sources()[0].Primary), none, all},
+		{"the change feed sees failovers", is[store.SlotMaps](a.ChangeFeed().NewFeed().Databases[0]), none, all},
 		{"the tables can be spread", is[tables.LayoutStore](rows), none, all},
 		{"the tables keep recent keys", is[tables.Recent](rows), none, all},
 		{"the tables sample their keys", has(rows, "SampleKeys"), none, all},

@@ -75,7 +75,7 @@ func (a *Assembly) RestoreRules(ctx context.Context) error {
 	if a.onSQLite() || !a.local.setsRules.Load() {
 		return nil
 	}
-	db := a.Tables()[0]
+	db := a.Databases.Tables()[0]
 	own := a.RulesDigest()
 	writer, err := db.Note(ctx, rulesWriterNote)
 	if err != nil || writer == own {
@@ -110,11 +110,11 @@ func (a *Assembly) checkAgreement(ctx context.Context) error {
 	if err != nil || len(running) == 0 {
 		return err
 	}
-	writer, err := a.Tables()[0].Note(ctx, rulesWriterNote)
+	writer, err := a.Databases.Tables()[0].Note(ctx, rulesWriterNote)
 	if err != nil {
 		return err
 	}
-	rec, err := readRecorded(ctx, a.Tables()[0])
+	rec, err := readRecorded(ctx, a.Databases.Tables()[0])
 	if err != nil {
 		return err
 	}

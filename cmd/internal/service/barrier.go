@@ -21,12 +21,12 @@ func (a *Assembly) Barrier(ctx context.Context) error { return a.backlogs.AwaitA
 func (a *Assembly) newWaiter(upstream *backlogs.Upstream) *backlogs.Waiter {
 	return &backlogs.Waiter{
 		Upstream:   upstream,
-		Aggregates: a.Behind != nil,
-		Flush:      a.Flush,
-		Waiting:    a.Waiting,
+		Aggregates: a.Tier.Behind != nil,
+		Flush:      a.Tier.Flush,
+		Waiting:    a.Tier.Waiting,
 		Topics:     a.openTopics,
 		AwaitMirrors: func(ctx context.Context) error {
-			if all := a.embedded.Load(); all != nil {
+			if all := a.Regions.embedded.Load(); all != nil {
 				return all.awaitMirrors(ctx)
 			}
 			return nil
@@ -36,7 +36,7 @@ func (a *Assembly) newWaiter(upstream *backlogs.Upstream) *backlogs.Waiter {
 
 // openTopics implements [backlogs.Waiter.Topics].
 func (a *Assembly) openTopics() ([]backlogs.Topic, error) {
-	other, switching := a.otherTopic()
+	other, switching := a.Migration.otherTopic()
 	switch {
 	case !switching:
 		return []backlogs.Topic{a.logEnds}, nil
@@ -54,10 +54,10 @@ func (a *Assembly) logEnds(ctx context.Context) (topic string, ends []store.LogB
 		ends, err = a.Stores.Log.Bounds(ctx)
 		return topic, ends, err
 	}
-	p, err1 := a.Profile(ctx)
-	r, err2 := migrate.Load(ctx, a.Registry())
+	p, err1 := a.Databases.Profile(ctx)
+	r, err2 := migrate.Load(ctx, a.Migration.Registry)
 	if r.Exists() {
-		p.Tier = a.Side.Tier
+		p.Tier = a.Migration.Side.Tier
 	}
 	logged := config.NeedsOf(p.Tier).Log
 	// A migration to a tier without a log has already drained the old log.

@@ -13,10 +13,10 @@ import (
 // sweepAfterTier1 empties the cache if the last server ran without it. A migration uses new keys instead, and an embedded
 // store a new epoch.
 func (a *Assembly) sweepAfterTier1(ctx context.Context) error {
-	if !a.Config.Needs().Cache || !a.isServer() || a.ForMigration || a.onSQLite() {
+	if !a.Config.Needs().Cache || !a.isServer() || a.Databases.ForMigration || a.onSQLite() {
 		return nil
 	}
-	last, err := a.Profile(ctx)
+	last, err := a.Databases.Profile(ctx)
 	if err != nil || last.Tier != 1 {
 		return err
 	}

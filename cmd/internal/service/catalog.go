@@ -32,7 +32,7 @@ func (a *Assembly) changeCatalog(ctx context.Context, change func(context.Contex
 		return change(ctx, itemmerge.Stores{Catalog: s.All, Records: records}, s.All)
 	}
 	if a.Stores.Regions == nil {
-		return write(ctx, a.Region())
+		return write(ctx, a.Databases.Region())
 	}
 	return a.Stores.Regions.ChangeCatalog(ctx, write)
 }
@@ -43,7 +43,7 @@ func (a *Assembly) CatalogPage(ctx context.Context, table string, after *tables.
 	case tables.Items:
 		return a.Stores.SpreadRows().Scan(ctx, named, after, likes.MaxPage)
 	case tables.Blocks, tables.ItemBlocks, tables.Follows, tables.ItemTopics:
-		return a.Tables()[0].Scan(ctx, named, after, likes.MaxPage)
+		return a.Databases.Tables()[0].Scan(ctx, named, after, likes.MaxPage)
 	default:
 		return nil, likes.Errorf(likes.ErrInvalid, "%q is not a table of items, blocks or follows", table)
 	}
@@ -52,7 +52,7 @@ func (a *Assembly) CatalogPage(ctx context.Context, table string, after *tables.
 // GuardedCatalog returns the catalog behind the database's circuit breaker. While the database is down, visibility checks use
 // the replica, if there is one.
 func (a *Assembly) GuardedCatalog() store.Catalog {
-	c := catalog{a.Catalog, a, a}
+	c := catalog{a.Tier.Catalog, a, a}
 	if a.dictionary != nil && a.Stores.Regions == nil && len(a.Postgres) == 1 {
 		return addingCatalog{c, a.shared}
 	}
@@ -101,11 +101,11 @@ func (c catalog) Blocked(ctx context.Context, viewer likes.UserID, users []likes
 // ask puts a question about a viewer to the primary, and then to its replica. The question fills in the items' facts.
 func (c catalog) ask(ctx context.Context, viewer likes.UserID, items []likes.Item, facts []visibility.Facts, question func(context.Context, tiers.Visibility) error) error {
 	err := c.assembly.guarded(ctx, func(ctx context.Context) error { return question(ctx, c.Catalog) })
-	if c.assembly.Standby == nil || !errors.Is(err, likes.ErrUnavailable) {
+	if c.assembly.Tier.Standby == nil || !errors.Is(err, likes.ErrUnavailable) {
 		return err
 	}
-	complete := c.assembly.StandbyComplete()
-	err = c.assembly.StandbyGuarded(ctx, func(ctx context.Context) error { return question(ctx, c.assembly.Standby) })
+	complete := c.assembly.Tier.StandbyComplete()
+	err = c.assembly.Tier.StandbyGuarded(ctx, func(ctx context.Context) error { return question(ctx, c.assembly.Tier.Standby) })
 	if err != nil {
 		return err
 	}

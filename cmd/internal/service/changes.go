@@ -3,16 +3,19 @@ package service
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"path/filepath"
 
-	"likectl/migrate"
 	"likectl/pkg/api/httpapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
 	"likectl/pkg/changes/top"
 	"likectl/pkg/config"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sharding/shard"
+	"likectl/tiers"
 )
 
 // RecordsChanges reports whether a configuration needs the change feed, which the top lists also read.
@@ -21,88 +24,101 @@ func RecordsChanges(cfg config.Config) bool { return cfg.Changes.Enabled || Rank
 // Ranks reports whether a configuration needs the top lists.
 func Ranks(cfg config.Config) bool { return cfg.Top.Enabled || cfg.Demo }
 
+// ChangeFeed makes the change feed and the top lists of an open tier.
+type ChangeFeed struct {
+	config       *config.Config
+	tier         *tiers.Tier
+	stores       *tiers.Stores
+	migration    *Migration
+	ids          ids.Codec
+	types        func() likes.ItemTypes
+	settledSlots func(context.Context) (shard.Map, error)
+	log          *slog.Logger
+}
+
+// ChangeFeed returns the maker of the tier's feed.
+func (a *Assembly) ChangeFeed() ChangeFeed {
+	return ChangeFeed{
+		config: &a.Config, tier: a.Tier, stores: &a.Stores, migration: a.Migration,
+		ids: a.Codec, types: a.Types, settledSlots: a.settledSlots, log: a.log,
+	}
+}
+
 // NewFeed returns the tier's change feed, whether or not it is enabled.
-func (a *Assembly) NewFeed() *changes.Feed {
+func (c ChangeFeed) NewFeed() *changes.Feed {
+	onSQLite := c.stores.Engine == tiers.SQLite
 	f := &changes.Feed{
-		Registers: a.feedHasRegisters, Instance: "command " + InstanceName(a.Config), Alone: a.onSQLite(), Log: a.log,
-		Edges: followedEdges{a.Store, a}, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: a.Catalog, IDs: a.Codec, Types: a.Types(),
+		Registers: c.migration.feedHasRegisters, Instance: "command " + InstanceName(*c.config), Alone: onSQLite, Log: c.log,
+		Edges: followedEdges{c.tier.Store, c.stores.All, c.migration}, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: c.tier.Catalog, IDs: c.ids, Types: c.types(),
 	}
-	if a.onSQLite() {
-		f.EndFile = filepath.Join(a.Config.Data, "feed-end.json")
+	if onSQLite {
+		f.EndFile = filepath.Join(c.config.Data, "feed-end.json")
 	} else {
-		f.WitnessFile = filepath.Join(a.Config.Data, "feed-end.postgres.json")
+		f.WitnessFile = filepath.Join(c.config.Data, "feed-end.postgres.json")
 	}
-	for _, c := range APICounters(a.Config) {
-		if c.StartingTotals != 0 {
-			f.StartingTotals[c.Counter] = c.StartingTotals
+	for _, counter := range APICounters(*c.config) {
+		if counter.StartingTotals != 0 {
+			f.StartingTotals[counter.Counter] = counter.StartingTotals
 		}
 	}
-	for _, db := range a.Stores.Databases {
+	for _, db := range c.stores.Databases {
 		f.Databases = append(f.Databases, db)
 	}
 	return f
-}
-
-// feedHasRegisters reports whether the change feed follows the edges of tier 4, rather than the edges in the SQL tables.
-// During a migration, the feed follows the source tier until that tier is closed.
-func (a *Assembly) feedHasRegisters() bool {
-	if r := a.Migration(); r.BothOpen() {
-		return r.Side(migrate.Source).Needs().Registers
-	}
-	return a.Side.Needs().Registers
 }
 
 // followedEdges reads counts from the tier that the feed follows. The other tier of a migration may not have applied a
 // change yet, and no entry tells the feed's readers when it does.
 type followedEdges struct {
 	store.Edges
-	assembly *Assembly
+	databases store.Edges
+	migration *Migration
 }
 
 func (e followedEdges) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
-	switch registers, striped := e.assembly.feedHasRegisters(), e.assembly.local.striped.Load(); {
-	case registers == e.assembly.Side.Needs().Registers:
+	switch registers, striped := e.migration.feedHasRegisters(), e.migration.local.striped.Load(); {
+	case registers == e.migration.Side.Needs().Registers:
 		return e.Edges.Counts(ctx, c, items, out)
 	case !registers:
-		return e.assembly.Stores.All.Counts(ctx, c, items, out)
+		return e.databases.Counts(ctx, c, items, out)
 	case striped != nil:
-		return striped.Store.Counts(ctx, c, items, out)
+		return striped.Tier.Store.Counts(ctx, c, items, out)
 	default:
 		return likes.Errorf(likes.ErrUnavailable, "the change feed follows the migration's source, which this instance has not opened yet")
 	}
 }
 
 // NewLists returns the top lists and the history that follow a feed of this tier.
-func (a *Assembly) NewLists(f *changes.Feed) *top.Lists {
-	lists := top.New(f, a.TopStores)
-	lists.Scores, lists.Owners = httpapi.ScoresOf(APICounters(a.Config)), a.Stores.All
-	lists.Registered = a.Config.Items.Registered && a.Config.Visibility.Authorizer.URL == ""
+func (c ChangeFeed) NewLists(f *changes.Feed) *top.Lists {
+	lists := top.New(f, c.topStores)
+	lists.Scores, lists.Owners = httpapi.ScoresOf(APICounters(*c.config)), c.stores.All
+	lists.Registered = c.config.Items.Registered && c.config.Visibility.Authorizer.URL == ""
 	return lists
 }
 
-// TopStores returns the stores that the top lists are filled from.
-func (a *Assembly) TopStores(ctx context.Context) (stores top.Stores, err error) {
-	if a.feedHasRegisters() != a.Side.Needs().Registers {
+// topStores returns the stores that the top lists are filled from.
+func (c ChangeFeed) topStores(ctx context.Context) (stores top.Stores, err error) {
+	if c.migration.feedHasRegisters() != c.migration.Side.Needs().Registers {
 		return stores, errors.New("the top lists are filled when the migration has finished")
 	}
-	if stores.Slots, err = a.settledSlots(ctx); err != nil || a.Flush == nil {
+	if stores.Slots, err = c.settledSlots(ctx); err != nil || c.tier.Flush == nil {
 		return stores, err
 	}
-	stores.Registers = a.Stores.Registers
-	for _, db := range a.Stores.Databases {
+	stores.Registers = c.stores.Registers
+	for _, db := range c.stores.Databases {
 		stores.Ledgers = append(stores.Ledgers, db)
 	}
-	_, err = a.Flush(ctx)
+	_, err = c.tier.Flush(ctx)
 	return stores, err
 }
 
 // SelectChanges returns a page of the feed, with only the selected changes.
-func (a *Assembly) SelectChanges(ctx context.Context, cursor string, only changes.Selection) (page changes.Page, err error) {
-	filter, err := only.Parse(a.Types().Counters, a.Config.Counters.Recorded().Groups())
+func (c ChangeFeed) SelectChanges(ctx context.Context, cursor string, only changes.Selection) (page changes.Page, err error) {
+	filter, err := only.Parse(c.types().Counters, c.config.Counters.Recorded().Groups())
 	if err != nil {
 		return page, err
 	}
-	f := a.NewFeed()
+	f := c.NewFeed()
 	if on, err := f.Databases[0].Recording(ctx); err != nil {
 		return page, err
 	} else if !on {
@@ -114,21 +130,21 @@ func (a *Assembly) SelectChanges(ctx context.Context, cursor string, only change
 	return page, err
 }
 
-// ReadChanges is [Assembly.ChangesPage] for a command. It first brings the feed up to date, in case no server is running.
-func (a *Assembly) ReadChanges(ctx context.Context, cursor string) (changes.Page, error) {
-	return a.settleAndSelect(ctx, cursor, changes.Selection{})
+// ReadChanges is [ChangeFeed.SelectChanges] of all changes, for a command. It first brings the feed up to date, in case no server is running.
+func (c ChangeFeed) ReadChanges(ctx context.Context, cursor string) (changes.Page, error) {
+	return c.settleAndSelect(ctx, cursor, changes.Selection{})
 }
 
-func (a *Assembly) settleAndSelect(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error) {
-	if err := a.NewFeed().Settle(ctx); err != nil {
+func (c ChangeFeed) settleAndSelect(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error) {
+	if err := c.NewFeed().Settle(ctx); err != nil {
 		return changes.Page{}, err
 	}
-	return a.SelectChanges(ctx, cursor, only)
+	return c.SelectChanges(ctx, cursor, only)
 }
 
-// RunFeed is [changes.Feed.Run]. Meanwhile, receipts wait for the feed's jobs instead of competing with them.
-func (a *Assembly) RunFeed(ctx context.Context, f *changes.Feed, hooks []changes.Webhook) {
-	a.local.feeds.Add(1)
-	defer a.local.feeds.Add(-1)
+// Run is [changes.Feed.Run]. Meanwhile, receipts wait for the feed's jobs instead of competing with them.
+func (c ChangeFeed) Run(ctx context.Context, f *changes.Feed, hooks []changes.Webhook) {
+	c.migration.local.feeds.Add(1)
+	defer c.migration.local.feeds.Add(-1)
 	f.Run(ctx, hooks)
 }

@@ -35,9 +35,9 @@ func TestTheFeedReadsTheCountsOfTheTierThatItFollows(t *testing.T) {
 		cfg.Tier, cfg.Kafka.Topic = to, "target"
 		side := tiermove.SideOf(cfg)
 		side.Generation = 1
-		source.SetMigration(&migrate.Record{Version: 1, Route: []migrate.Side{source.Side, side}, Step: migrate.Switched})
+		source.Migration.Follow(&migrate.Record{Version: 1, Route: []migrate.Side{source.Migration.Side, side}, Step: migrate.Switched})
 		target := started(source.OpenSide(ctx, cfg, side, Options{Serve: true}))
-		counts, err := target.NewFeed().Counts(ctx, []store.Key{store.KeyOf(edge)})
+		counts, err := target.ChangeFeed().NewFeed().Counts(ctx, []store.Key{store.KeyOf(edge)})
 		require.NoError(t, err)
 		require.Equal(t, []int64{1}, counts, "from tier %d", from)
 	}

@@ -22,9 +22,9 @@ func TestAStartWithAWrongClockKeepsEventIDs(t *testing.T) {
 			assembly, err := service.Assemble(t.Context(), cfg, service.Options{Serve: true})
 			require.NoError(t, err)
 			view := likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: likes.Views, Item: likes.Item{Type: 1, ID: 1}}, Event: likes.NewEventID(time.Now())}
-			require.NoError(t, assembly.Service.Apply(t.Context(), []likes.Mutation{view})[0].Err)
+			require.NoError(t, assembly.Tier.Service.Apply(t.Context(), []likes.Mutation{view})[0].Err)
 			time.Sleep(2 * time.Minute)
-			events, err := assembly.Tables()[0].Scan(t.Context(), tables.Events, nil, 10)
+			events, err := assembly.Databases.Tables()[0].Scan(t.Context(), tables.Events, nil, 10)
 			require.NoError(t, err)
 			require.NoError(t, assembly.Close(t.Context()))
 			require.Len(t, events, views)

@@ -23,12 +23,12 @@ func CollectIDs(ctx context.Context, cfg config.Config, o keycollect.Options) (s
 		o.Opened(a.StoreName())
 	}
 
-	switch err := a.CheckIDs(ctx, false); {
+	switch err := a.Databases.CheckIDs(ctx, false); {
 	case err != nil:
 		return sum, err
 	case !a.Codec.Items:
 		return sum, usageerr.Errorf("the items have integer ids, which take no room of their own")
-	case a.Record.Active():
+	case a.Migration.Record.Active():
 		return sum, usageerr.Errorf("ids cannot be collected during a migration; finish it or roll it back first")
 	}
 
@@ -67,8 +67,8 @@ func CollectIDs(ctx context.Context, cfg config.Config, o keycollect.Options) (s
 		}
 		return 0, nil
 	}
-	_, _ = addDatabases(a.Config, a.Region())
-	if _, err := a.peers.Sum(ctx, addDatabases); err != nil {
+	_, _ = addDatabases(a.Config, a.Databases.Region())
+	if _, err := a.Regions.peers.Sum(ctx, addDatabases); err != nil {
 		return sum, err
 	}
 
@@ -79,7 +79,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o keycollect.Options) (s
 		}
 		// Record in the profile that items have text ids. This could not be inferred from the data if every text id were
 		// deleted.
-		if err := a.RecordIDs(ctx, a.Codec.Text); err != nil {
+		if err := a.Databases.RecordIDs(ctx, a.Codec.Text); err != nil {
 			return sum, err
 		}
 	}

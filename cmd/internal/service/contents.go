@@ -82,7 +82,7 @@ func readFolder(ctx context.Context, cfg config.Config, registry migrate.Registr
 	if f.profile, err = stored.Read(ctx, db.Tables()); err != nil {
 		return f, err
 	}
-	databases := settings.Databases{Config: cfg, Stores: embeddedStores(db)}
+	databases := settings.Databases{Config: &cfg, Stores: new(embeddedStores(db))}
 	served, err := databases.Profile(ctx) // unlike f.profile, it has the tier of the first releases' stores
 	if err != nil {
 		return f, err

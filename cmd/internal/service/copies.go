@@ -3,6 +3,8 @@ package service
 import (
 	"likectl/cmd/internal/service/backlogs"
 	"likectl/cmd/internal/service/erasure"
+	"likectl/migrate"
+	"likectl/pkg/changes"
 )
 
 func (a *Assembly) newCopies(waiter *backlogs.Waiter) *erasure.Copies {
@@ -13,11 +15,11 @@ func (a *Assembly) newCopies(waiter *backlogs.Waiter) *erasure.Copies {
 	}
 	a.opened.Push("redis for erasures", cache.Close)
 	return &erasure.Copies{
-		Databases: &a.Databases,
+		Databases: a.Databases,
 		Process:   process{a},
-		Side:      a.Side,
+		Side:      a.Migration.Side,
 		Serve:     a.options.Serve,
-		Migrated:  a.Record.Exists(),
+		Migrated:  a.Migration.Record.Exists(),
 		Backlogs:  waiter,
 		Redis:     cache,
 		Log:       a.log,
@@ -27,6 +29,12 @@ func (a *Assembly) newCopies(waiter *backlogs.Waiter) *erasure.Copies {
 // process implements [erasure.Process].
 type process struct{ *Assembly }
 
+// NewFeed implements [erasure.Process].
+func (p process) NewFeed() *changes.Feed { return p.ChangeFeed().NewFeed() }
+
+// Migration implements [erasure.Process].
+func (p process) Migration() *migrate.Record { return p.Assembly.Migration.Current() }
+
 // FeedRuns implements [erasure.Process].
 func (p process) FeedRuns() bool { return p.local.feeds.Load() > 0 }
 
@@ -34,7 +42,9 @@ func (p process) FeedRuns() bool { return p.local.feeds.Load() > 0 }
 func (p process) Striped() *erasure.Copies { return copiesOf(p.local.striped.Load()) }
 
 // Embedded implements [erasure.Process].
-func (p process) Embedded(region string) *erasure.Copies { return copiesOf(p.embeddedTier(region)) }
+func (p process) Embedded(region string) *erasure.Copies {
+	return copiesOf(p.Regions.embeddedTier(region))
+}
 
 func copiesOf(a *Assembly) *erasure.Copies {
 	if a == nil {

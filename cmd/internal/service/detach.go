@@ -12,7 +12,7 @@ import (
 // forgets its original's instances and files, and at tier 3 takes the configured topic if that is empty.
 func RenewIdentity(ctx context.Context, cfg config.Config) error {
 	asCopy := func(a *Assembly) detach.Store {
-		return detach.Store{Databases: &a.Databases, Postgres: a.Postgres, Registry: a.Registry(), Name: a.StoreName(), Log: a.log}
+		return detach.Store{Databases: a.Databases, Postgres: a.Postgres, Registry: a.Migration.Registry, Name: a.StoreName(), Log: a.log}
 	}
 	if cfg.Postgres.DSN != "" {
 		return withDatabases(ctx, cfg, Options{anyTopic: true}, func(a *Assembly) error { return asCopy(a).Detach(ctx) })
@@ -33,7 +33,7 @@ func withDatabases(ctx context.Context, cfg config.Config, o Options, do func(*A
 	if err := RequireStore(cfg); err != nil {
 		return err
 	}
-	a := newAssembly(cfg, o)
+	a := newAssembly(cfg, o, new(local))
 	err := a.openDatabases(ctx)
 	if err == nil {
 		err = do(a)

@@ -44,13 +44,13 @@ func (e *embeddedRegions) mirror(ctx context.Context, a *Assembly) error {
 	for _, r := range *e.running.Load() {
 		if r.Assembly != a {
 			logs = append(logs, r.Stores.Log)
-			probes = append(probes, r.probes)
+			probes = append(probes, r.Regions.probes)
 			targets += " " + r.Config.Region
 		}
 	}
 
 	// Resume at the saved offsets, unless the targets have changed.
-	db := a.Tables()[0]
+	db := a.Databases.Tables()[0]
 	saved, err := db.Note(ctx, mirrorNote)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (e *embeddedRegions) mirror(ctx context.Context, a *Assembly) error {
 	}
 
 	events := mirror.NewForwarder(a.Config.Region, a.Stores.Log, from.Events, logs...)
-	beats := mirror.NewForwarder(a.Config.Region, a.probes, from.Beats, probes...)
+	beats := mirror.NewForwarder(a.Config.Region, a.Regions.probes, from.Beats, probes...)
 	e.forwarders = append(e.forwarders, events)
 	e.mirrors.Go(ctx, "mirror of likes", events.Run)
 	e.mirrors.Go(ctx, "mirror of heartbeats", beats.Run)

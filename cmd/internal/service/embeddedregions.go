@@ -50,16 +50,8 @@ type Server interface {
 	Close(context.Context) error
 }
 
-// EmbeddedRegions returns the regions that run in this process, starting with the first.
-func (a *Assembly) EmbeddedRegions() []EmbeddedRegion {
-	if e := a.embedded.Load(); e != nil {
-		return *e.running.Load()
-	}
-	return nil
-}
-
 func (e *embeddedRegions) config(name string) config.Config {
-	cfg, _ := e.first.peers.ConfigOf(name) // the lookup cannot fail for an embedded region
+	cfg, _ := e.first.Regions.peers.ConfigOf(name) // the lookup cannot fail for an embedded region
 	return cfg
 }
 
@@ -67,16 +59,16 @@ func (e *embeddedRegions) config(name string) config.Config {
 func (a *Assembly) StartEmbedded(ctx context.Context, s Server) error {
 	e := &embeddedRegions{first: a, server: s}
 	e.running.Store(&[]EmbeddedRegion{{a, s}})
-	a.embedded.Store(e)
+	a.Regions.embedded.Store(e)
 	defer e.started.Store(true)
 	a.opened.Push("embedded regions", e.close)
-	record, err := migrate.Load(ctx, a.Registry())
+	record, err := migrate.Load(ctx, a.Migration.Registry)
 	names := a.Stores.Regions.View().Regions
 	if !record.Regional { // the configuration may add regions until a migration has involved tier 5
 		names = slices.Concat(names, a.Config.RegionNames())
 	}
 	for _, name := range names {
-		if err == nil && e.first.embeddedTier(name) == nil {
+		if err == nil && e.first.Regions.embeddedTier(name) == nil {
 			err = e.joinAndOpen(ctx, name)
 		}
 	}
@@ -86,32 +78,22 @@ func (a *Assembly) StartEmbedded(ctx context.Context, s Server) error {
 	return e.restartMirrors(ctx)
 }
 
-// embeddedTier returns a region that runs in this process, or nil.
-func (a *Assembly) embeddedTier(name string) *Assembly {
-	for _, r := range a.EmbeddedRegions() {
-		if r.Config.Region == name {
-			return r.Assembly
-		}
-	}
-	return nil
-}
-
 // joinAndOpen opens a region. If the region has not joined the service yet, joinAndOpen first copies the home region's
 // data to it. During a migration it skips such a region, because the migration copies the data.
 func (e *embeddedRegions) joinAndOpen(ctx context.Context, name string) error {
-	s, release, err := e.first.openOther(ctx, e.config(name), tiermove.Databases)
+	s, release, err := e.first.Regions.openOther(ctx, e.config(name), tiermove.Databases)
 	if err != nil {
 		return err
 	}
 	joined, err := regionsync.HasJoined(ctx, s)
-	if release(); err != nil || !joined && e.first.Record.Active() {
+	if release(); err != nil || !joined && e.first.Migration.Record.Active() {
 		return err
 	}
-	if home := cmp.Or(e.first.embeddedTier(e.first.Stores.Regions.View().Home), e.first); !joined {
-		if s, release, err = e.first.openOther(ctx, e.config(name), tiermove.WithLog); err != nil {
+	if home := cmp.Or(e.first.Regions.embeddedTier(e.first.Stores.Regions.View().Home), e.first); !joined {
+		if s, release, err = e.first.Regions.openOther(ctx, e.config(name), tiermove.WithLog); err != nil {
 			return err
 		}
-		_, err = regionsync.Join(ctx, s, home.Region(), func(int) {})
+		_, err = regionsync.Join(ctx, s, home.Databases.Region(), func(int) {})
 		if release(); err != nil {
 			return err
 		}
@@ -127,7 +109,7 @@ func (e *embeddedRegions) open(ctx context.Context, name string) (err error) {
 		r, err = e.server.ServeRegion(ctx, e.config(name), len(*e.running.Load()))
 	}
 	if err == nil {
-		r.embedded.Store(e)
+		r.Regions.embedded.Store(e)
 		e.running.Store(new(append(slices.Clone(*e.running.Load()), r)))
 	}
 	return err
@@ -137,7 +119,7 @@ func (e *embeddedRegions) open(ctx context.Context, name string) (err error) {
 func (e *embeddedRegions) Start(ctx context.Context, name string) (string, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if ctx = context.WithoutCancel(ctx); e.first.embeddedTier(name) == nil { // the region outlives this step
+	if ctx = context.WithoutCancel(ctx); e.first.Regions.embeddedTier(name) == nil { // the region outlives this step
 		if err := e.open(ctx, name); err != nil {
 			return "", err
 		}
@@ -192,7 +174,7 @@ func (e *embeddedRegions) Discard(name string) error {
 func (e *embeddedRegions) close(ctx context.Context) error {
 	all, err := *e.running.Load(), e.mirrors.Close(ctx, e.first.log)
 	for _, r := range all {
-		r.StopRegionWorkers()
+		r.Regions.StopWorkers()
 	}
 	for _, r := range all[1:] {
 		err = errors.Join(err, r.stop(ctx))

@@ -14,10 +14,10 @@ import (
 // Receipts returns a registry of erasures that issues signed receipts. The secret must be loaded.
 func (a *Assembly) Receipts(cfg config.Config) (*erase.Local, error) {
 	left := a.newRemains()
-	return erase.NewLocal(a.Erasures, erase.ReceiptConfig{
+	return erase.NewLocal(a.Tier.Erasures, erase.ReceiptConfig{
 		Secret: a.Secret, SecondSecret: cfg.Auth.Second(), Store: string(a.Stores.Engine),
 		LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
-		Cassandra: cfg.Needs().Registers && !cfg.Embedded, Regional: a.Config.Needs().Regions || a.Migration().Regional, Copies: a.derived,
+		Cassandra: cfg.Needs().Registers && !cfg.Embedded, Regional: a.Config.Needs().Regions || a.Migration.Current().Regional, Copies: a.derived,
 		Log: left.InLog, Remains: left.OfMigrations, OldFile: left.InLeftFile,
 	})
 }
@@ -25,18 +25,18 @@ func (a *Assembly) Receipts(cfg config.Config) (*erase.Local, error) {
 func (a *Assembly) newRemains() *erasure.Remains {
 	return &erasure.Remains{
 		Config:       a.Config,
-		Side:         a.Side,
-		Peers:        &a.peers,
-		Migration:    a.Migration,
+		Side:         a.Migration.Side,
+		Peers:        &a.Regions.peers,
+		Migration:    a.Migration.Current,
 		HasFolderLog: func() bool { return hasLog(a.Config.Data) },
 	}
 }
 
 // guardErasures adds what package tiers does not know of: migrations, and the derived copies.
 func (a *Assembly) guardErasures(copies *erasure.Copies) {
-	checked := checkedErasures{a.Erasures, a}
-	a.Erasures = copies.Preparing(checked)
-	a.LocalErasures = copies.Preparing(a.LocalErasures) // the home region has checked these
+	checked := checkedErasures{a.Tier.Erasures, a}
+	a.Tier.Erasures = copies.Preparing(checked)
+	a.Tier.LocalErasures = copies.Preparing(a.Tier.LocalErasures) // the home region has checked these
 }
 
 // checkedErasures refuses to begin an erasure or a merge that this process could not complete.
@@ -48,7 +48,7 @@ type checkedErasures struct {
 // BeginErase implements [store.Eraser].
 func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	// A region may have joined since this server started.
-	if err := e.assembly.CheckRegions(ctx, false); err != nil {
+	if err := e.assembly.Databases.CheckRegions(ctx, false); err != nil {
 		return err
 	}
 	if into != 0 {
@@ -60,7 +60,7 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 }
 
 func (e checkedErasures) prepareMerge(ctx context.Context) error {
-	if e.assembly.Migration().Active() {
+	if e.assembly.Migration.Current().Active() {
 		return usageerr.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
 	}
 	if err := e.assembly.checkMergeRules(ctx); err != nil {
@@ -99,11 +99,11 @@ func (e checkedErasures) Remains(ctx context.Context, user likes.UserID) (store.
 // erasureStore returns the store to erase from. During a migration between tiers 3 and 4, each tier has a copy of the edges. The
 // result is then the store of tier 4, which erases from the two copies.
 func (e checkedErasures) erasureStore() (store.Eraser, error) {
-	if r := e.assembly.Migration(); e.assembly.Side.Needs().Registers || !r.BothOpen() || !r.Copies() || r.Exclusive() {
+	if r := e.assembly.Migration.Current(); e.assembly.Migration.Side.Needs().Registers || !r.BothOpen() || !r.Copies() || r.Exclusive() {
 		return e.Eraser, nil
 	}
 	if a := e.assembly.local.striped.Load(); a != nil {
-		return a.Erasures, nil
+		return a.Tier.Erasures, nil
 	}
 	return nil, likes.Errorf(likes.ErrUnavailable, "this instance has not opened both tiers of the migration yet; the erasure goes on when it has")
 }

@@ -20,7 +20,7 @@ import (
 
 // RecordFolder records in the data folder that it serves this store. A read-only folder is no reason not to serve.
 func (a *Assembly) RecordFolder(ctx context.Context) {
-	err := a.WhenAnswered(ctx, func(ctx context.Context) error {
+	err := a.Tier.WhenAnswered(ctx, func(ctx context.Context) error {
 		if err := a.identify(ctx); err != nil { // the database may have responded only just now
 			return err
 		}
@@ -95,7 +95,7 @@ func refuseLeftover(cfg config.Config) error {
 
 // checkLeftover runs after [Assembly.findSide], because a migrated SQLite file leads to the right store.
 func (a *Assembly) checkLeftover(own config.Config) error {
-	if !a.onSQLite() || a.Record.Active() {
+	if !a.onSQLite() || a.Migration.Record.Active() {
 		return nil
 	}
 	if err := refuseLeftover(own); err != nil {

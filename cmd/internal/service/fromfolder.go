@@ -233,7 +233,7 @@ func (a *Assembly) MigrationConfig(own config.Config) config.Config {
 		return own
 	}
 	cfg := a.Config
-	if a.Record.Exists() { // new topics are named after this one, and would grow with each migration
+	if a.Migration.Record.Exists() { // new topics are named after this one, and would grow with each migration
 		cfg.Kafka.Topic = own.Kafka.Topic
 	}
 	return cfg

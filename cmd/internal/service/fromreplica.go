@@ -16,8 +16,8 @@ func (s *Service) readReplicas(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.Access = replicaBackups{a, replicas}
-	s.Walker = &fromreplica.Walker{Walker: a.Walker, From: replicas, Registers: a.Stores.Registers, SettledSlots: a.settledSlots}
+	s.Access = replicaBackups{a.access(), replicas}
+	s.Walker = &fromreplica.Walker{Walker: a.Tier.Walker, From: replicas, Registers: a.Stores.Registers, SettledSlots: a.settledSlots}
 	s.Name = replicas.String()
 	if a.Stores.Registers != nil {
 		s.Name += fmt.Sprint(", ", a.Stores.Registers)
@@ -26,14 +26,14 @@ func (s *Service) readReplicas(ctx context.Context) error {
 }
 
 type replicaBackups struct {
-	*Assembly
+	direct
 	replicas fromreplica.Replicas
 }
 
 // Backup is like [Assembly.Backup], but takes its snapshots on the replicas.
 func (r replicaBackups) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {
 	return r.stream(ctx, func() backup.Source {
-		source := r.BackupSource(ctx, noWait)
+		source := r.Source(ctx, noWait)
 		source.Databases = r.replicas.Tables()
 		return source
 	}), nil

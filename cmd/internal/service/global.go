@@ -36,36 +36,21 @@ func OpenGlobal(ctx context.Context, cfg config.Config) (store.GlobalCounts, err
 }
 
 // openGlobal opens the global counter store, which stays open until the tier closes.
-func (a *Assembly) openGlobal(ctx context.Context) (err error) {
-	if a.global, err = OpenGlobal(ctx, a.Config); a.global != nil {
-		a.opened.Push("global counter store", func(ctx context.Context) error { return backends.CloseWithin(ctx, a.global.Close) })
+func (r *Regions) openGlobal(ctx context.Context) (err error) {
+	if r.global, err = OpenGlobal(ctx, *r.config); r.global != nil {
+		r.opened.Push("global counter store", func(ctx context.Context) error { return backends.CloseWithin(ctx, r.global.Close) })
 	}
 	return err
 }
 
 // Publisher returns the publisher that updates the global counter store and the region's sketches, which estimate the
 // number of likers of hot items.
-func (a *Assembly) Publisher() *tier5.Publisher {
-	estimates := sketches.New(a.Stores.Cache.Client(), a.Config.RegionNames()).In(a.Stores.Cache)
-	p := &tier5.Publisher{Own: a.Region(), Sketches: estimates, Global: a.global}
-	p.AuditOnly = a.Config.Global.Writer == config.WriterFlink
-	if a.Config.Global.Audit {
-		p.Audit = a.Config.Global.AuditRetention
+func (r *Regions) Publisher() *tier5.Publisher {
+	estimates := sketches.New(r.stores.Cache.Client(), r.config.RegionNames()).In(r.stores.Cache)
+	p := &tier5.Publisher{Own: r.own(), Sketches: estimates, Global: r.global}
+	p.AuditOnly = r.config.Global.Writer == config.WriterFlink
+	if r.config.Global.Audit {
+		p.Audit = r.config.Global.AuditRetention
 	}
 	return p
-}
-
-// OpenPublished opens a region's databases, sketches and global counter store for reading.
-func OpenPublished(ctx context.Context, cfg config.Config) (*Assembly, error) {
-	a := newAssembly(cfg, Options{})
-	if err := a.openDatabases(ctx); err != nil {
-		return a.OrClose(ctx, err)
-	}
-	if err := a.openCache(ctx); err != nil {
-		return a.OrClose(ctx, err)
-	}
-	if err := a.openGlobal(ctx); err != nil {
-		return a.OrClose(ctx, err)
-	}
-	return a.OrClose(ctx, a.openIDs(ctx))
 }

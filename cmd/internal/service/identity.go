@@ -15,7 +15,7 @@ func (a *Assembly) identify(ctx context.Context) error {
 	if a.Identity() != "" {
 		return nil
 	}
-	id, err := datadir.Identity(ctx, a.Tables()[0])
+	id, err := datadir.Identity(ctx, a.Databases.Tables()[0])
 	if err == nil && a.options.Serve {
 		err = checkSpoolOwner(ctx, a.Config.Data, id)
 	}

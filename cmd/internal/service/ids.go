@@ -21,10 +21,10 @@ const minNames = 1 << 17
 
 // guarded runs a query to the first database behind its circuit breaker, if it has one.
 func (a *Assembly) guarded(ctx context.Context, query func(context.Context) error) error {
-	if a.Tier == nil || a.Guarded == nil {
+	if a.Tier == nil || a.Tier.Guarded == nil {
 		return query(ctx)
 	}
-	return a.Guarded(ctx, query)
+	return a.Tier.Guarded(ctx, query)
 }
 
 // guardedNames accesses the stored text ids through the database's circuit breaker.
@@ -64,7 +64,7 @@ func (a *Assembly) openIDs(context.Context) error {
 		a.Codec.Resolver, a.dictionary = a.Codec.Normalizing(dictionary), dictionary
 		a.opened.Push("text ids", dictionary.Close)
 		if a.Stores.Spool != nil {
-			deferrer := spool.Deferrer{Spool: a.Stores.Spool, Clock: a.Clock, Dictionary: dictionary}
+			deferrer := spool.Deferrer{Spool: a.Stores.Spool, Clock: a.Tier.Clock, Dictionary: dictionary}
 			if !a.Config.Needs().Log { // tiers with a log acknowledge a write only after its timestamp has passed
 				deferrer.Margin = tier2.SpoolMargin()
 			}

@@ -38,13 +38,13 @@ func RenameType(ctx context.Context, cfg config.Config, from, to string, opened 
 	case stored[from] == 0 || stored[to] != 0:
 		return usageerr.Errorf("the store has the item types %v; name one of them, and then an unused name; nothing was changed", slices.Sorted(maps.Keys(stored)))
 	default:
-		return a.Tables()[0].Write(ctx, tables.Batch{Table: tables.ItemTypes, Put: []tables.Row{{N: [9]int64{int64(stored[from])}, Bytes: to}}})
+		return a.Databases.Tables()[0].Write(ctx, tables.Batch{Table: tables.ItemTypes, Put: []tables.Row{{N: [9]int64{int64(stored[from])}, Bytes: to}}})
 	}
 }
 
 // Types returns the configured item types with the service's counters.
 func (a *Assembly) Types() likes.ItemTypes {
 	types, _ := a.Config.ItemTypes() // the types were validated on loading
-	types.Counters = a.Counters()
+	types.Counters = a.Databases.Counters()
 	return types
 }

@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/kafka/mirror"
 	kafkastandin "likectl/pkg/store/kafka/standin"
 	"likectl/pkg/store/postgres"
 )
@@ -177,7 +178,7 @@ func (a *Assembly) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 		a.Backend = fmt.Sprintf("%v, %s", log, a.Backend)
 	}
 
-	s = a.Ledgers
+	s = a.Tier.Ledgers
 	s.Log, s.Topic = log, c.Topic
 	s.Closed = a.options.ClosedTopic != ""
 	if s.IDs, err = a.lostIDs(ctx); err != nil {
@@ -203,4 +204,21 @@ func (a *Assembly) BindTopic(ctx context.Context) (int, error) {
 	}
 	closed := backends.ClosedTopic{Topic: a.options.ClosedTopic, Config: a.Config, Databases: a.Postgres}
 	return closed.Bind(ctx)
+}
+
+// AddDeadLetters opens or creates the dead-letter topic, which is needed to apply the log. The log must be open.
+func (a *Assembly) AddDeadLetters(ctx context.Context) (err error) {
+	if a.Stores.Dead != nil {
+		return nil
+	}
+	c := a.kafka
+	c.Topic = a.Config.Kafka.DeadLetterTopic
+	a.Stores.Dead, err = a.opener().Topic(ctx, c)
+	return err
+}
+
+// openProbes opens the topic of heartbeats, after openLog.
+func (a *Assembly) openProbes(ctx context.Context) (err error) {
+	a.Regions.probes, err = a.opener().Topic(ctx, mirror.Probes(a.kafka))
+	return err
 }

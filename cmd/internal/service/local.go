@@ -82,3 +82,11 @@ func (l *local) openDatabase(ctx context.Context, cfg config.Config) (err error)
 	l.opened.Push("sqlite", func(context.Context) error { return l.db.Close() })
 	return nil
 }
+
+// SetCached tells the data folder's database, if it is open, whether a cache depends on its writes.
+func (a *Assembly) SetCached(ctx context.Context, cached bool) error {
+	if a.local.db == nil {
+		return nil
+	}
+	return a.local.db.SetCached(ctx, cached)
+}

@@ -65,7 +65,7 @@ func (a *Assembly) ClaimFolder(ctx context.Context) error {
 	if !a.onSQLite() {
 		return nil
 	}
-	id, err := datadir.Identity(ctx, a.Tables()[0])
+	id, err := datadir.Identity(ctx, a.Databases.Tables()[0])
 	if err != nil {
 		return err
 	}

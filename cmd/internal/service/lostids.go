@@ -22,14 +22,14 @@ func (a *Assembly) lostIDs(ctx context.Context) (reconcile.LostIDs, error) {
 	if !a.Stores.Regions.IsHome() {
 		return reconcile.LostIDs{}, nil
 	}
-	p, err := settings.Read(ctx, a.Tables()[0])
+	p, err := settings.Read(ctx, a.Databases.Tables()[0])
 	return reconcile.LostIDs{Text: p.IDs, Names: a.Stores.All.Names}, err
 }
 
 // ScanIDs implements [reconcile.IDScan].
 func (a *Assembly) ScanIDs(ctx context.Context) (reconcile.LostIDs, store.Walker, error) {
 	lost, err := a.lostIDs(ctx)
-	return lost, a.Walker, err
+	return lost, a.Tier.Walker, err
 }
 
 // idSample is how many likes doctor checks in each database. Keys are hashes, so the first ones are of any age.

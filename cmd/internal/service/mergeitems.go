@@ -54,10 +54,10 @@ func checkSlotsSettled(follower *slots.Follower, items ...likes.Item) error {
 func (a *Assembly) ItemMerges() itemmerge.Stores {
 	recorder := a.Stores.Databases[0]
 	return itemmerge.Stores{
-		Edges: a.Store, Catalog: a.Catalog, Apply: a.Service.Apply, SetTotal: a.setTotalEverywhere,
-		Settle: a.Config.Visibility.Cache + a.Service.Contract().EdgeStaleness, Barrier: a.backlogs.AwaitLocal, Drain: a.backlogs.DrainItem,
-		Records: &itemmerge.Records{Recorder: recorder, Databases: a.Tables()},
-		Groups:  a.Rules().Groups, Registered: a.Config.Items.Registered, OwnerOnlyLikers: len(a.Config.Likers.Owner) > 0,
+		Edges: a.Tier.Store, Catalog: a.Tier.Catalog, Apply: a.Tier.Service.Apply, SetTotal: a.setTotalEverywhere,
+		Settle: a.Config.Visibility.Cache + a.Tier.Service.Contract().EdgeStaleness, Barrier: a.backlogs.AwaitLocal, Drain: a.backlogs.DrainItem,
+		Records: &itemmerge.Records{Recorder: recorder, Databases: a.Databases.Tables()},
+		Groups:  a.Tier.Rules().Groups, Registered: a.Config.Items.Registered, OwnerOnlyLikers: len(a.Config.Likers.Owner) > 0,
 	}
 }
 
@@ -103,7 +103,7 @@ func (a *Assembly) setTotalEverywhere(ctx context.Context, total store.StartingT
 	if _, err := a.setTotals(ctx, totals); err != nil {
 		return err
 	}
-	_, err := a.peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+	_, err := a.Regions.peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
 		_, err := there.All.SetStartingTotals(ctx, totals)
 		return 0, err
 	})

@@ -4,9 +4,9 @@ import "likectl/pkg/jobs/moderation"
 
 // Moderator returns the look-ups and retractions on the tier's stores.
 func (a *Assembly) Moderator() moderation.Moderator {
-	lists := a.NewLists(a.NewFeed())
+	lists := a.ChangeFeed().NewLists(a.ChangeFeed().NewFeed())
 	s := moderation.Stores{
-		Edges: a.Store, Catalog: a.Catalog, Auditor: a.Auditor, IDs: a.Codec, Types: a.Types, StartingTotals: lists.Feed.StartingTotals,
+		Edges: a.Tier.Store, Catalog: a.Tier.Catalog, Auditor: a.Tier.Auditor, IDs: a.Codec, Types: a.Types, StartingTotals: lists.Feed.StartingTotals,
 		Apply: a.Apply, Erasure: a.Stores.Databases[0].Erasure, Merged: a.ItemMerges().Merged, Topic: lists.Topic,
 	}
 	if Ranks(a.Config) {

@@ -118,7 +118,7 @@ func runOffline(ctx context.Context, cfg config.Config) (*Assembly, error) {
 		return nil, err
 	}
 	err = first.StartEmbedded(ctx, nil)
-	own := first.embeddedTier(cfg.Region)
+	own := first.Regions.embeddedTier(cfg.Region)
 	if err != nil || own == nil {
 		return first.OrClose(ctx, cmp.Or(err, usageerr.Errorf("the data folder has no region %s", cfg.Region)))
 	}
@@ -140,9 +140,9 @@ func openHeadless(ctx context.Context, cfg config.Config) (*Assembly, error) {
 	if a.Stores.Spool != nil {
 		a.Stores.Spool.ResolveWith(a.Codec.Resolver)
 	}
-	a.opened.Push("change feed", a.NewFeed().Settle)
+	a.opened.Push("change feed", a.ChangeFeed().NewFeed().Settle)
 	if a.Config.Needs().Regions {
-		a.StartRegionWorkers(ctx, telemetry.New().Regions(), func() {})
+		a.Regions.StartWorkers(ctx, a.Tier, a.Migration, telemetry.New().Regions(), func() {})
 	}
 	return a, nil
 }

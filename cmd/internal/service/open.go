@@ -85,9 +85,9 @@ func Assemble(ctx context.Context, cfg config.Config, o Options) (*Assembly, err
 	}
 
 	// Record the rules of a command that registers. A server records its own later.
-	err = a.RecordRules(ctx, cfg.IDs.Text(), a.Config.Counters.Recorded(), settings.PolicyOf(a.Config))
+	err = a.Databases.RecordRules(ctx, cfg.IDs.Text(), a.Config.Counters.Recorded(), settings.PolicyOf(a.Config))
 	if err == nil && RecordsChanges(cfg) {
-		err = a.NewFeed().Record(ctx)
+		err = a.ChangeFeed().NewFeed().Record(ctx)
 	}
 	if err == nil {
 		err = a.ClaimFolder(ctx)
@@ -107,7 +107,7 @@ func (e *reopenError) Error() string {
 func openRecorded(ctx context.Context, own, first config.Config, o Options) (*Assembly, error) {
 	const tries = 8 // the record may change meanwhile, or point to a database with another record
 	for try, next := 1, (&reopenError{first}); ; try++ {
-		a := newAssembly(next.cfg, o)
+		a := newAssembly(next.cfg, o, new(local))
 		a.own = own
 		opened, err := a.OrClose(ctx, a.open(ctx))
 		if !errors.As(err, &next) || try == tries {
@@ -125,18 +125,17 @@ func (a *Assembly) OpenSide(ctx context.Context, cfg config.Config, side migrate
 		return nil, err
 	}
 	o.Log = a.log
-	next := newAssembly(cfg, o)
-	next.Side = side
-	next.ForMigration = true
+	next := newAssembly(cfg, o, a.local)
+	next.Migration.Side = side
+	next.Databases.ForMigration = true
 	next.Secret = a.Secret
-	next.local = a.local
 	next.ruleSource = a.ruleSource
 	return next.OrClose(ctx, next.open(ctx))
 }
 
 // OpenStores opens stores of the configuration's region, without checks and without a tier over them.
 func OpenStores(ctx context.Context, cfg config.Config, stores tiermove.RegionStores, log *slog.Logger) (*Assembly, error) {
-	a := newAssembly(cfg, Options{Log: log})
+	a := newAssembly(cfg, Options{Log: log}, new(local))
 	return a.OrClose(ctx, a.AddStores(ctx, stores))
 }
 
@@ -189,4 +188,19 @@ func RequireStore(cfg config.Config) error {
 // Quiet returns a logger that prints only warnings and errors. It is for commands that print their own results.
 func Quiet() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+// OpenPublished opens a region's databases, sketches and global counter store for reading.
+func OpenPublished(ctx context.Context, cfg config.Config) (*Assembly, error) {
+	a := newAssembly(cfg, Options{}, new(local))
+	if err := a.openDatabases(ctx); err != nil {
+		return a.OrClose(ctx, err)
+	}
+	if err := a.openCache(ctx); err != nil {
+		return a.OrClose(ctx, err)
+	}
+	if err := a.Regions.openGlobal(ctx); err != nil {
+		return a.OrClose(ctx, err)
+	}
+	return a.OrClose(ctx, a.openIDs(ctx))
 }

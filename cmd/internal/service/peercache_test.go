@@ -32,9 +32,9 @@ func TestVerifySearchesAnotherRegionsRedis(t *testing.T) {
 	far := open("far", server.Addr())
 	own := open("own")
 	own.Tier = new(tiers.Tier) // a search needs only the stores
-	own.addPeers()
-	own.derived = own.newCopies(&backlogs.Waiter{Upstream: &backlogs.Upstream{Peers: &own.peers}})
-	there, err := own.derived.InPeer(ctx, &tier5.Peer{Name: "far", Open: func(context.Context) (*tier5.Stores, error) { return far.Region(), nil }})
+	own.Regions.addPeers()
+	own.derived = own.newCopies(&backlogs.Waiter{Upstream: &backlogs.Upstream{Peers: &own.Regions.peers}})
+	there, err := own.derived.InPeer(ctx, &tier5.Peer{Name: "far", Open: func(context.Context) (*tier5.Stores, error) { return far.Databases.Region(), nil }})
 	require.NoError(t, err)
 
 	cache := redis.NewClient(&redis.Options{Addr: server.Addr()})

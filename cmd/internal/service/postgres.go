@@ -10,15 +10,16 @@ import (
 
 func (a *Assembly) openPostgres(ctx context.Context) (err error) {
 	a.Stores, a.Postgres, err = a.opener().Postgres(ctx, backends.PostgresUse{
-		Side:     a.Side,
+		Side:     a.Migration.Side,
 		AnyTopic: a.options.anyTopic || a.options.ClosedTopic != "",
-		Starting: a.isServer() && !a.ForMigration,
+		Starting: a.isServer() && !a.Databases.ForMigration,
 		Readmit:  a.readmit,
 	})
 	if err != nil {
 		return err
 	}
 	a.shared = a.Postgres[0]
+	a.Migration.Registry = a.shared
 	a.Backend = fmt.Sprint(a.Stores.All)
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 // Records returns the table in which the tier keeps the text ids, visibility and counts of items.
 func (a *Assembly) Records() *localcache.Records {
 	if a.records == nil && a.Tier != nil {
-		if cached, ok := a.Service.(preload.Counts); ok {
+		if cached, ok := a.Tier.Service.(preload.Counts); ok {
 			counts, _ := cached.LocalCache()
 			a.records = counts.Records()
 		}
@@ -23,11 +23,11 @@ func (a *Assembly) Records() *localcache.Records {
 
 // Preloader returns the loader of the API's pages. It returns nil for SQLite, where a statement costs no round trip.
 func (a *Assembly) Preloader(guard *visibility.Guard) *preload.Loader {
-	sources := a.Sources()
+	sources := a.Tier.Sources()
 	if sources == nil {
 		return nil
 	}
-	counts, _ := a.Service.(preload.Counts)
+	counts, _ := a.Tier.Service.(preload.Counts)
 	return preload.New(preload.Config{
 		Sources: sources, Home: a.Stores.HomeOf, Timeout: a.Config.HTTP.RequestTimeout, Journaled: func() bool { return allJournaled(a.Postgres) },
 		Text: a.Codec.Text, Names: a.dictionary, Guard: guard, Counts: counts, Records: a.Records(), Log: a.log,

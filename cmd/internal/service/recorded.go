@@ -100,7 +100,7 @@ func (a *Assembly) followRules(ctx context.Context) error {
 	case a.options.Restore:
 		a.Base = a.Config
 	case a.isServer():
-		a.Base, err = rec.forServer(a.own, a.Config, &a.Record)
+		a.Base, err = rec.forServer(a.own, a.Config, &a.Migration.Record)
 	default:
 		a.Base = rec.forCommand(rec.withItemTypes(a.own, a.Config))
 	}
@@ -109,10 +109,10 @@ func (a *Assembly) followRules(ctx context.Context) error {
 	}
 	a.following = a.isServer() && !a.isAPIServer() && (rec.HasRules() || a.rulesGuessed)
 	a.Config = a.Base
-	if a.Record.Active() && a.Record.IsDestination(a.Side) {
-		a.Config, err = tiermove.WithTargetRules(a.Base, &a.Record, a.isAPIServer())
+	if a.Migration.Record.Active() && a.Migration.Record.IsDestination(a.Migration.Side) {
+		a.Config, err = tiermove.WithTargetRules(a.Base, &a.Migration.Record, a.isAPIServer())
 	}
-	if a.Record.Committed() {
+	if a.Migration.Record.Committed() {
 		a.Base = a.Config
 	}
 	return usageerr.Mark(err)
@@ -138,7 +138,7 @@ func (a *Assembly) SaveHints(r *migrate.Record) {
 // lastRecorded reads the recorded rules, or the data folder's copy if the database is down.
 func (a *Assembly) lastRecorded(ctx context.Context) (rec recorded, _ error) {
 	if a.Stores.Answered() {
-		return readRecorded(ctx, a.Tables()[0])
+		return readRecorded(ctx, a.Databases.Tables()[0])
 	}
 	var rules stored.Rules
 	text, _ := os.ReadFile(rulesHintIn(a.Config.Data)) // without it, the configuration decides until the database is back
@@ -156,11 +156,11 @@ func (a *Assembly) RulesMayChange() bool {
 
 // CheckRules returns [ErrRulesChanged] if the server would now be refused, or start with other rules than the tier has.
 func (a *Assembly) CheckRules(ctx context.Context) error {
-	r, err := migrate.Load(ctx, a.Registry())
+	r, err := migrate.Load(ctx, a.Migration.Registry)
 	if err != nil {
 		return err
 	}
-	rec, err := readRecorded(ctx, a.Tables()[0])
+	rec, err := readRecorded(ctx, a.Databases.Tables()[0])
 	if err != nil {
 		return err
 	}
@@ -204,16 +204,16 @@ func (a *Assembly) RecordServer(ctx context.Context) error {
 		}
 	}
 	if !a.Config.Has(config.RoleAPI) {
-		p, err := stored.Read(ctx, a.Tables()[0])
+		p, err := stored.Read(ctx, a.Databases.Tables()[0])
 		if err != nil || p.Tier != 0 {
 			return err
 		}
-		return a.RecordProfile(ctx)
+		return a.Databases.RecordProfile(ctx)
 	}
 	defer a.local.setsRules.Store(true)
-	earlier, err := a.ReplaceRules(ctx, a.Base.Rules())
+	earlier, err := a.Databases.ReplaceRules(ctx, a.Base.Rules())
 	if err == nil && !a.onSQLite() {
-		err = a.Tables()[0].SetNote(ctx, rulesWriterNote, digestOf(a.Base.Rules()))
+		err = a.Databases.Tables()[0].SetNote(ctx, rulesWriterNote, digestOf(a.Base.Rules()))
 	}
 	if keys := a.Base.Lifts(earlier); len(keys) > 0 {
 		a.log.Warn("this configuration turns off or loosens settings that the store had", "keys", keys)

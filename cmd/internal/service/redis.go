@@ -29,7 +29,7 @@ func (a *Assembly) openCache(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	use := backends.RedisUse{Side: a.Side, Identity: a.Identity, First: a.shared}
+	use := backends.RedisUse{Side: a.Migration.Side, Identity: a.Identity, First: a.shared}
 	a.Stores.Cache, err = a.opener().Cache(ctx, use, a.local.redis)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 func TestAReceiptNamesTheLogInTheDataFolder(t *testing.T) {
 	cfg := config.Default()
 	cfg.Data = t.TempDir()
-	assembly := newAssembly(cfg, Options{})
+	assembly := newAssembly(cfg, Options{}, new(local))
 	require.Zero(t, assembly.newRemains().InLog(t.Context()))
 	require.NoError(t, os.Mkdir(filepath.Join(assembly.Config.Data, logFolder), 0o700))
 	found := assembly.newRemains().InLog(t.Context())

@@ -26,22 +26,6 @@ func logRetention(ctx context.Context, cfg config.Config) time.Duration {
 	return topic.Retention
 }
 
-// backupLimit returns the time within which a backup must finish. A receipt promises that no backup has its user after
-// erase.backup_retention. From tier 4 on, a backup also needs the votes that are logged while it runs.
-func (a *Assembly) backupLimit(ctx context.Context) forecast.Limit {
-	limit := forecast.Limit{
-		Time: a.Config.Erase.BackupRetention, Name: "erase.backup_retention",
-		Advice: "back up with the databases' own tools instead (docs/backup.md), or raise that retention",
-	}
-	if a.Stores.Registers == nil || len(a.Rules().Groups) == 0 {
-		return limit
-	}
-	if kept := logRetention(ctx, a.Config); kept > 0 && kept < limit.Time {
-		limit.Time, limit.Name = kept, "the log's retention"
-	}
-	return limit
-}
-
 // IndexByTime fills Cassandra's table of likers by time unless it is complete, and shows the progress on out. Likes wait in
 // the log meanwhile, so the fill gets half of the log's retention. The rest is for starting the aggregators and catching up.
 func IndexByTime(ctx context.Context, cfg config.Config, out io.Writer) (made bool, err error) {

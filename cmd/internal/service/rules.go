@@ -17,17 +17,17 @@ import (
 
 // Writer returns the write path for requests and imports.
 func (a *Assembly) Writer() *writerules.Writer {
-	w, merges := a.Rules(), a.ItemMerges()
+	w, merges := a.Tier.Rules(), a.ItemMerges()
 	w.Merged, w.MergedUsers = merges.Merged, merges.MergedUsers
 	return w
 }
 
 // Conflicts returns the check with which a reconcile finds conflicting votes in exclusive groups.
 func (a *Assembly) Conflicts() writerules.Conflicts {
-	w := a.Rules()
+	w := a.Tier.Rules()
 	clears := &agreedClears{assembly: a, next: w.Next}
 	w.Next = clears.apply
-	return writerules.Conflicts{Writer: w, Walker: a.Walker, Barrier: a.backlogs.AwaitLocal}
+	return writerules.Conflicts{Writer: w, Walker: a.Tier.Walker, Barrier: a.backlogs.AwaitLocal}
 }
 
 // APICounters returns the counters that the API exposes.
@@ -40,17 +40,9 @@ func (a *Assembly) Apply(ctx context.Context, ms []likes.Mutation) []likes.Resul
 	return a.Writer().Apply(ctx, ms)
 }
 
-// FollowMerges implements [store.Inspector].
-func (a *Assembly) FollowMerges(ctx context.Context, edges []likes.Edge) ([]likes.Edge, error) {
-	return a.Writer().FollowMerges(ctx, edges)
-}
-
-// Now implements [store.Inspector].
-func (a *Assembly) Now(ctx context.Context) (time.Time, error) { return a.Store.Now(ctx) }
-
 // Checkpoints returns the place where a full reconciliation saves its position.
 func (a *Assembly) Checkpoints() *reconcile.Checkpoints {
-	return &reconcile.Checkpoints{Notes: a.Tables()[0], Tier: a.Config.Tier, Epochs: a.databaseEpochs}
+	return &reconcile.Checkpoints{Notes: a.Databases.Tables()[0], Tier: a.Config.Tier, Epochs: a.databaseEpochs}
 }
 
 func (a *Assembly) databaseEpochs(ctx context.Context) ([]likes.Epoch, error) {
@@ -70,7 +62,7 @@ func (a *Assembly) Reconcile(ctx context.Context, c reconcile.Config, at func(ch
 	c.Votes, c.IDs = a.Conflicts(), a.ScanIDs
 	c.Checkpoints = a.Checkpoints()
 	c.Uncache = a.Uncache
-	walk, err := reconcile.New(a.Auditor, c, found)
+	walk, err := reconcile.New(a.Tier.Auditor, c, found)
 	if err != nil {
 		return reconcile.Summary{}, err
 	}

@@ -11,11 +11,11 @@ import (
 
 // movedConfig is [tiermove.MovedConfig], but treats a file that names another database like a missing one.
 func (a *Assembly) movedConfig(ctx context.Context, own config.Config) (config.Config, error) {
-	moved, err := tiermove.MovedConfig(own, &a.Record, a.options.Serve)
+	moved, err := tiermove.MovedConfig(own, &a.Migration.Record, a.options.Serve)
 	if err != nil || !a.Stores.Answered() { // the record is then this data folder's own
 		return moved, err
 	}
-	side := tiermove.OpenSides(own, &a.Record)[0]
+	side := tiermove.OpenSides(own, &a.Migration.Record)[0]
 	err = tiermove.RequireSameDatabase(ctx, a.shared, a.Config, moved, side)
 	needsFile := a.options.Serve || side.Needs().Registers || own.Postgres.DSN == ""
 	if err == nil || needsFile {

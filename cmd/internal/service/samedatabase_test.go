@@ -32,7 +32,7 @@ func TestACopysRollbackKeepsTheOriginalsKeyspace(t *testing.T) {
 		require.NoError(t, err)
 		defer func() { require.NoError(t, assembly.Close(ctx)) }()
 		assembly.Tier = new(tiers.Tier) // the last step needs only the stores
-		record := &migrate.Record{Route: []migrate.Side{assembly.Side, target}, Step: migrate.Aborting}
+		record := &migrate.Record{Route: []migrate.Side{assembly.Migration.Side, target}, Step: migrate.Aborting}
 		return assembly.AsSide().Move(cfg, record, nil).Retire(ctx, nil, migrate.Target)
 	}
 	require.ErrorContains(t, rollBackIn(newDatabase(t)), "names another database")

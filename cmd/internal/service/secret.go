@@ -35,7 +35,7 @@ func (a *Assembly) LoadSecret(ctx context.Context, adopt bool) error {
 	if missing {
 		a.log.Warn("made a new secret; instances on the same database need a copy of it, or the same in LIKECTL_SECRET", "file", datadir.SecretIn(a.Config.Data))
 	}
-	return a.WhenAnswered(ctx, func(ctx context.Context) error {
+	return a.Tier.WhenAnswered(ctx, func(ctx context.Context) error {
 		replace := adopt || a.storeHasSecondSecret(ctx)
 		return a.claimSecret(ctx, replace, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
 			"copy the file from a running instance; to rotate the secret, set auth.second_secret to theirs; "+

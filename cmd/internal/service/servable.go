@@ -30,10 +30,10 @@ func checkServable(ctx context.Context, cfg config.Config, serves bool, db table
 }
 
 func (a *Assembly) checkServable(ctx context.Context) error {
-	if a.options.Restore || a.ForMigration { // they fill the store
+	if a.options.Restore || a.Databases.ForMigration { // they fill the store
 		return nil
 	}
-	return checkServable(ctx, a.Config, a.options.Serve, a.Tables()[0], a.Registry())
+	return checkServable(ctx, a.Config, a.options.Serve, a.Databases.Tables()[0], a.Migration.Registry)
 }
 
 // processOf describes a process to [servable.Check]. A migrated store chooses its own tier, and a data folder can serve
@@ -65,7 +65,7 @@ func checkHandover(ctx context.Context, cfg config.Config, db tables.Store, r *m
 
 // readmit repeats the checks of a start after the first database has restarted or failed over.
 func (a *Assembly) readmit(ctx context.Context, db tables.Store, registry migrate.Registry) error {
-	followed := a.Migration()
+	followed := a.Migration.Current()
 	awaitsHandover := followed.MovesStores() && (followed.Mixed() || followed.Open()[0].Embedded)
 	if awaitsHandover {
 		return nil
@@ -113,7 +113,7 @@ func (a *Assembly) CheckStart(ctx context.Context) error {
 
 // checkSpoolIsRead refuses tier 1 in a data folder whose spool has operations.
 func (a *Assembly) checkSpoolIsRead(ctx context.Context) error {
-	if a.Config.Needs().Cache || a.Migration().Active() { // the migration's other tier reads it
+	if a.Config.Needs().Cache || a.Migration.Current().Active() { // the migration's other tier reads it
 		return nil
 	}
 	waiting, err := a.Spooled(ctx)
@@ -126,7 +126,7 @@ func (a *Assembly) checkSpoolIsRead(ctx context.Context) error {
 
 // checkLogIsRead refuses an embedded tier without a log, if the start could not apply the log that tier 3 has left.
 func (a *Assembly) checkLogIsRead(ctx context.Context) error {
-	if a.Config.Needs().Log || a.Migration().Active() {
+	if a.Config.Needs().Log || a.Migration.Current().Active() {
 		return nil
 	}
 	topic, ends, err := a.logEnds(ctx)
@@ -145,7 +145,7 @@ func (a *Assembly) checkLogIsRead(ctx context.Context) error {
 func (a *Assembly) serveAt(tier int) string {
 	cfg := a.Config
 	name := fmt.Sprintf("likectl serve --tier %d", tier)
-	if a.Migration().Exists() {
+	if a.Migration.Current().Exists() {
 		name = fmt.Sprintf("likectl migrate --to %d --execute", tier)
 	}
 	if cfg.Postgres.DSN != "" || cfg.File() != "" {

@@ -11,8 +11,10 @@ import (
 	"likectl/migrate/tiermove"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
+	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sharding/slots"
 	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers"
@@ -28,7 +30,7 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		return nil, nil, nil, usageerr.Errorf("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
 	}
 
-	a := newAssembly(cfg, Options{})
+	a := newAssembly(cfg, Options{}, new(local))
 	m = &slots.Mover{Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes}
 	defer func() { _, err = a.OrClose(ctx, err) }()
 	var first *postgres.Store
@@ -123,7 +125,7 @@ func CheckRegions(ctx context.Context, m *slots.Mover, cfg config.Config) error 
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(migrate.RequireReady(ctx, a.Registry(), cfg.Regions[cfg.RegionNumber()]), a.Close(ctx)); err != nil {
+		if err := errors.Join(migrate.RequireReady(ctx, a.Migration.Registry, cfg.Regions[cfg.RegionNumber()]), a.Close(ctx)); err != nil {
 			return usageerr.Mark(fmt.Errorf("region %s: %w", name, err))
 		}
 	}
@@ -146,4 +148,22 @@ func RecordForRegions(ctx context.Context, m *slots.Mover, cfg config.Config) er
 		}
 	}
 	return err
+}
+
+// settledSlots returns the newest slot map that any database has. It fails while slots are being moved.
+func (a *Assembly) settledSlots(ctx context.Context) (shard.Map, error) {
+	newest := store.SlotMap{Home: a.Stores.Slots}
+	for _, db := range a.Postgres {
+		m, _, err := db.SlotMap(ctx)
+		if err != nil {
+			return shard.Map{}, err
+		}
+		if m.Version > newest.Version {
+			newest = m
+		}
+	}
+	if settled := newest.In(store.SlotSettled); settled.Len() < shard.Slots {
+		return shard.Map{}, errors.New("slots are being moved between databases; wait until `likectl slots list` shows all of them settled")
+	}
+	return newest.Home, nil
 }

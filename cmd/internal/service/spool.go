@@ -33,8 +33,8 @@ func (a *Assembly) openSpool(ctx context.Context) error {
 
 // Spooled returns the number of operations in the data folder's spool, even if a higher tier has left them.
 func (a *Assembly) Spooled(ctx context.Context) (int64, error) {
-	if a.Spool != nil {
-		return int64(a.Spool.Len()), nil
+	if a.Tier.Spool != nil {
+		return int64(a.Tier.Spool.Len()), nil
 	}
 	return backlogs.InSpool(context.WithoutCancel(ctx), a.Config.Data) // a slow shutdown has used up its time
 }

@@ -29,7 +29,7 @@ func Substitutes(cfg config.Config) (names []string) {
 // Architecture says what the tier runs on. Its contract names the servers of production, which an embedded tier lacks.
 func (a *Assembly) Architecture() string {
 	if a.Config.Postgres.DSN != "" {
-		return a.Service.Contract().Name
+		return a.Tier.Service.Contract().Name
 	}
 	const database = "embedded SQLite"
 	names := Substitutes(a.Config)

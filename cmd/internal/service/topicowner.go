@@ -46,7 +46,7 @@ func AdoptTopic(ctx context.Context, cfg config.Config) error {
 		return usageerr.Errorf("tier %d has no topic; nothing was changed; give the service's configuration with -c", cfg.Tier)
 	}
 	return withDatabases(ctx, cfg, Options{}, func(a *Assembly) error {
-		return backends.TopicClaim{Adopted: cfg.Kafka.Topic, AdoptedAt: time.Now().UTC()}.Save(ctx, a.Tables()[0])
+		return backends.TopicClaim{Adopted: cfg.Kafka.Topic, AdoptedAt: time.Now().UTC()}.Save(ctx, a.Databases.Tables()[0])
 	})
 }
 

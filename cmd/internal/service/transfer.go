@@ -38,12 +38,12 @@ func (a *Assembly) SetStartingTotals(ctx context.Context, totals []store.Startin
 // setTotals writes starting totals directly to the databases, and then corrects the cached counts.
 func (a *Assembly) setTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
 	changed, err := a.transfer().SetStartingTotals(ctx, totals)
-	if err != nil || a.Cache == nil {
+	if err != nil || a.Tier.Cache == nil {
 		return changed, err
 	}
 	keys := tables.Map(totals, func(total store.StartingTotal) store.Key { return total.Key })
 	for part := range slices.Chunk(keys, likes.MaxRead) {
-		cached, err := a.Cache.Compare(ctx, part, false)
+		cached, err := a.Tier.Cache.Compare(ctx, part, false)
 		if err == nil && cached.Skipped > 0 {
 			err = errors.New("the cache is down")
 		}

@@ -13,7 +13,7 @@ import (
 // UnknownSpools is [migrate.UnknownSpools] for this installation.
 func (s *Service) UnknownSpools(ctx context.Context) ([]migrate.Member, error) {
 	if s.Assembly != nil {
-		return migrate.UnknownSpools(ctx, s.Assembly.Registry())
+		return migrate.UnknownSpools(ctx, s.Assembly.Migration.Registry)
 	}
 	status, err := s.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
 	return status.UnknownSpools, err

@@ -38,7 +38,7 @@ func TestTheCacheIsComparedOrSaidNotToBe(t *testing.T) {
 	tokens, err := auth.New(auth.Default(assembly.Secret))
 	require.NoError(t, err)
 	server := httptest.NewServer(adminapi.New(adminapi.Config{
-		Service: assembly.Service, Auditor: assembly.Auditor, Cache: spoiled{}, Types: map[string]int{"post": 1},
+		Service: assembly.Tier.Service, Auditor: assembly.Tier.Auditor, Cache: spoiled{}, Types: map[string]int{"post": 1},
 		Authorize: adminapi.AdminOnly(tokens), Log: slog.New(slog.DiscardHandler),
 	}))
 	defer server.Close()

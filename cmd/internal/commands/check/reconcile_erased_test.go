@@ -28,7 +28,7 @@ func TestAnErasedUsersRestoredRowsAreDeleted(t *testing.T) {
 		do(assembly)
 	}
 	eraseUser := func(assembly *service.Assembly) {
-		work, err := erase.New(assembly.Erasures, erase.Config{Users: []likes.UserID{1}, PerSecond: erase.MaxPerSecond}, func(likes.UserID, store.Erasure) error { return nil })
+		work, err := erase.New(assembly.Tier.Erasures, erase.Config{Users: []likes.UserID{1}, PerSecond: erase.MaxPerSecond}, func(likes.UserID, store.Erasure) error { return nil })
 		require.NoError(t, err)
 		_, err = work.Run(ctx)
 		require.NoError(t, err)
@@ -41,7 +41,7 @@ func TestAnErasedUsersRestoredRowsAreDeleted(t *testing.T) {
 	with(func(assembly *service.Assembly) {
 		require.NoError(t, assembly.Apply(ctx, []likes.Mutation{{Op: likes.Set, Edge: row.Edge, Fixed: 1, LikedAt: row.LikedAt}})[0].Err)
 		eraseUser(assembly)
-		receipt, _, err = assembly.Store.Erasure(ctx, 1)
+		receipt, _, err = assembly.Tier.Store.Erasure(ctx, 1)
 		require.NoError(t, err)
 	})
 	reconcile := func(args ...string) {
@@ -55,13 +55,13 @@ func TestAnErasedUsersRestoredRowsAreDeleted(t *testing.T) {
 		reconcile("--all") // the count now includes the row
 		repair()
 		with(func(assembly *service.Assembly) {
-			remains, err := assembly.Store.Remains(ctx, 1)
+			remains, err := assembly.Tier.Store.Remains(ctx, 1)
 			require.NoError(t, err)
 			require.Zero(t, remains, name)
 			counts := make([]store.CountRow, 1)
-			require.NoError(t, assembly.Store.Counts(ctx, likes.Likes, []likes.Item{row.Item}, counts))
+			require.NoError(t, assembly.Tier.Store.Counts(ctx, likes.Likes, []likes.Item{row.Item}, counts))
 			require.Zero(t, counts[0].N, name)
-			now, _, err := assembly.Store.Erasure(ctx, 1)
+			now, _, err := assembly.Tier.Store.Erasure(ctx, 1)
 			require.NoError(t, err)
 			require.Equal(t, receipt, now, name)
 		})

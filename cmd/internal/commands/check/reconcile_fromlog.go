@@ -31,7 +31,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o reconcileOptions) 
 	switch {
 	case !o.Config.Needs().Log:
 		return noLog(o.Config.Tier)
-	case !o.Config.Embedded && !a.Side.Embedded && len(o.Config.Kafka.Addrs) == 0:
+	case !o.Config.Embedded && !a.Migration.Side.Embedded && len(o.Config.Kafka.Addrs) == 0:
 		return cli.Usagef("nothing was compared: the service runs tier %d, but kafka.addrs is not set; pass its configuration with -c", o.Config.Tier)
 	}
 

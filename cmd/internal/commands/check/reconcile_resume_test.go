@@ -76,7 +76,7 @@ func serveAdmin(t *testing.T, data string, requests *sync.WaitGroup) string {
 	tokens, err := auth.New(auth.Default(assembly.Secret))
 	require.NoError(t, err)
 	admin := adminapi.New(adminapi.Config{
-		Service: assembly.Service, Auditor: assembly.Auditor, Checkpoints: assembly.Checkpoints(), Types: map[string]int{"post": 1},
+		Service: assembly.Tier.Service, Auditor: assembly.Tier.Auditor, Checkpoints: assembly.Checkpoints(), Types: map[string]int{"post": 1},
 		Authorize: adminapi.AdminOnly(tokens), Log: slog.New(slog.DiscardHandler),
 	})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -57,7 +57,7 @@ func broken(t *testing.T) string {
 	for id := range likes.ItemID(5) {
 		for user := range likes.UserID(2) {
 			m := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, User: user + 1, Item: likes.Item{Type: 1, ID: id + 1}}}
-			require.NoError(t, assembly.Service.Apply(t.Context(), []likes.Mutation{m})[0].Err)
+			require.NoError(t, assembly.Tier.Service.Apply(t.Context(), []likes.Mutation{m})[0].Err)
 		}
 	}
 	require.NoError(t, assembly.Close(t.Context()))
@@ -155,7 +155,7 @@ func TestThroughARunningServer(t *testing.T) {
 	tokens, err := auth.New(auth.Default(assembly.Secret))
 	require.NoError(t, err)
 	server := httptest.NewServer(adminapi.New(adminapi.Config{
-		Service: assembly.Service, Auditor: assembly.Auditor, Types: map[string]int{"post": 1},
+		Service: assembly.Tier.Service, Auditor: assembly.Tier.Auditor, Types: map[string]int{"post": 1},
 		Authorize: adminapi.AdminOnly(tokens), Log: slog.New(slog.DiscardHandler),
 	}))
 	_, code, err := execute(t, "--all", "--data", data)

@@ -72,7 +72,7 @@ func NewAuditCmd() *cobra.Command {
 		}
 		var r report
 		if err == nil {
-			r, err = read(cmd.Context(), a.Publisher(), k, *limit)
+			r, err = read(cmd.Context(), a.Regions.Publisher(), k, *limit)
 		}
 		if err == nil {
 			err = r.print(cmd.OutOrStdout(), output, cfg)

@@ -173,7 +173,7 @@ It changes no count, is not mirrored, and is safe under traffic.`,
 		if err != nil {
 			return err
 		}
-		region := own.Region()
+		region := own.Databases.Region()
 		cli.NameStore(cmd.ErrOrStderr(), cli.Table, fmt.Sprintf("%v, %v", region.Log, region.Databases[0]))
 		add, stop := startProgress(cmd.ErrOrStderr(), "edges")
 		var edges int64

@@ -74,7 +74,7 @@ func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, 
 				var d tier5.Divergence
 				err := errors.Join(errs[a], errs[b])
 				if err == nil {
-					d, err = tier5.Diverge(ctx, regions[a].Region(), regions[b].Region(), sample, settle)
+					d, err = tier5.Diverge(ctx, regions[a].Databases.Region(), regions[b].Databases.Region(), sample, settle)
 				}
 
 				both := []string{cfg.Regions[a].Name, cfg.Regions[b].Name}
@@ -108,7 +108,7 @@ func homeOf(ctx context.Context, regions []*service.Assembly) string {
 		if r == nil {
 			continue
 		}
-		if t, _ := r.Region().Topology(ctx); t.After(newest) { // ignore the error: comparing the counts will report it
+		if t, _ := r.Databases.Region().Topology(ctx); t.After(newest) { // ignore the error: comparing the counts will report it
 			newest = t
 		}
 	}

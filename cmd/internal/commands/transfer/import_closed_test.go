@@ -39,7 +39,7 @@ func TestItemsAreNeitherExposedNorDeletedByMisreading(t *testing.T) {
 			data := t.TempDir()
 			_, notes := imported(t, data, c.text, strings.Fields(c.flags+" --kind items --item-type post")...)
 			tr, facts := tier(t, data), make([]visibility.Facts, 2)
-			require.NoError(t, tr.Catalog.Facts(t.Context(), 0, []likes.Item{{Type: 1, ID: 1}, {Type: 1, ID: 2}}, facts))
+			require.NoError(t, tr.Tier.Catalog.Facts(t.Context(), 0, []likes.Item{{Type: 1, ID: 1}, {Type: 1, ID: 2}}, facts))
 			require.NoError(t, tr.Close(t.Context()))
 			var got []string
 			for _, f := range facts {

@@ -271,8 +271,8 @@ func eraseUser(t *testing.T, data, user, into string) {
 
 	keys, err := assembly.Codec.Keys(t.Context(), []ids.Name{{Text: user}, {Text: cmp.Or(into, "nobody")}}, ids.Fresh)
 	require.NoError(t, err)
-	require.NoError(t, assembly.Users.BeginErase(t.Context(), []likes.UserID{likes.UserID(keys[0])}, likes.UserID(keys[1])))
-	_, err = assembly.Users.StepErase(t.Context(), likes.UserID(keys[0]), store.MaxErase)
+	require.NoError(t, assembly.Tier.Users.BeginErase(t.Context(), []likes.UserID{likes.UserID(keys[0])}, likes.UserID(keys[1])))
+	_, err = assembly.Tier.Users.StepErase(t.Context(), likes.UserID(keys[0]), store.MaxErase)
 	require.NoError(t, err)
 }
 

@@ -27,7 +27,7 @@ func imported(t *testing.T, data, text string, flags ...string) (report, string)
 func likersOf(t *testing.T, data string) []likes.Member {
 	t.Helper()
 	tr := tier(t, data)
-	page, _, err := tr.Service.Likers(t.Context(), likes.Likes, likes.Item{Type: 1, ID: 1}, "", likes.MaxPage)
+	page, _, err := tr.Tier.Service.Likers(t.Context(), likes.Likes, likes.Item{Type: 1, ID: 1}, "", likes.MaxPage)
 	require.NoError(t, err)
 	require.NoError(t, tr.Close(t.Context()))
 	return page
@@ -111,7 +111,7 @@ func TestAStartingTotalCountsOnce(t *testing.T) {
 	viewAndCount := func() int64 {
 		tr := tier(t, data)
 		view := likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: likes.Views, Item: item}, Event: likes.NewEventID(time.Now())}
-		r := tr.Service.Apply(t.Context(), []likes.Mutation{view})[0]
+		r := tr.Tier.Service.Apply(t.Context(), []likes.Mutation{view})[0]
 		require.NoError(t, r.Err)
 		require.NoError(t, tr.Close(t.Context()))
 		return r.Count.N

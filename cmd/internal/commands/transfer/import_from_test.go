@@ -48,7 +48,7 @@ func TestImportFromPostgres(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 3, decode(t, out).Changed, "a second run catches up")
 	tr := tier(t, data)
-	require.EqualValues(t, 10002, total(t, tr.Service))
+	require.EqualValues(t, 10002, total(t, tr.Tier.Service))
 	require.NoError(t, tr.Close(t.Context()))
 
 	const columns = "select member, post_id, made, active"

@@ -115,7 +115,7 @@ func TestImportTwiceIntoADataFolder(t *testing.T) {
 	require.Zero(t, r.Changed)
 
 	tr := tier(t, data)
-	require.EqualValues(t, 800, total(t, tr.Service))
+	require.EqualValues(t, 800, total(t, tr.Tier.Service))
 	require.NoError(t, tr.Close(t.Context()))
 }
 
@@ -125,7 +125,7 @@ func TestImportThroughARunningServer(t *testing.T) {
 	tokens, err := auth.New(auth.Default(tr.Secret))
 	require.NoError(t, err)
 	server := httptest.NewServer(adminapi.New(adminapi.Config{
-		Service: tr.Service, Auditor: tr.Auditor, Types: map[string]int{"post": 1},
+		Service: tr.Tier.Service, Auditor: tr.Tier.Auditor, Types: map[string]int{"post": 1},
 		Authorize: adminapi.AdminOnly(tokens), Log: slog.New(slog.DiscardHandler),
 	}))
 	path := write(t, "likes.csv", file())
@@ -137,7 +137,7 @@ func TestImportThroughARunningServer(t *testing.T) {
 	out, _, _, err := executeImport(t.Context(), nil, path, "--data", data, "--admin", server.URL)
 	require.NoError(t, err)
 	require.Contains(t, out, "the server at "+server.URL)
-	require.EqualValues(t, 800, total(t, tr.Service))
+	require.EqualValues(t, 800, total(t, tr.Tier.Service))
 
 	_, _, code, err = executeImport(t.Context(), nil, path, "--data", t.TempDir(), "--admin", server.URL)
 	require.ErrorContains(t, err, "no secret in ")
@@ -197,7 +197,7 @@ func TestBadLines(t *testing.T) {
 	require.Contains(t, out, `  line 3: user_id "01" is not an id`)
 
 	tr := tier(t, data)
-	require.EqualValues(t, 2, total(t, tr.Service))
+	require.EqualValues(t, 2, total(t, tr.Tier.Service))
 	require.NoError(t, tr.Close(t.Context()))
 }
 

@@ -202,7 +202,7 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 		return "", unchanged(ctx, err)
 	}
 	defer func() { err = errors.Join(err, assembly.Close(context.WithoutCancel(ctx))) }()
-	target, err := assembly.RestoreTarget(ctx)
+	target, err := assembly.Backups().RestoreTarget(ctx)
 	if err != nil {
 		return "", unchanged(ctx, err)
 	}
@@ -224,7 +224,7 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 		}
 		counters = header.Counters.WithNew(counters, known)
 	}
-	if err := assembly.RecordRules(ctx, header.IDs, counters, header.Policy.Or(o.config.Policy())); err != nil {
+	if err := assembly.Databases.RecordRules(ctx, header.IDs, counters, header.Policy.Or(o.config.Policy())); err != nil {
 		return "", unchanged(ctx, err)
 	}
 

@@ -35,7 +35,7 @@ func stored(t *testing.T) string {
 	require.NoError(t, err)
 	for _, user := range []likes.UserID{5, 6} {
 		edge := likes.Edge{Counter: likes.Likes, User: user, Item: likes.Item{Type: 1, ID: 1}}
-		require.NoError(t, assembly.Service.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: edge}})[0].Err)
+		require.NoError(t, assembly.Tier.Service.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: edge}})[0].Err)
 	}
 	require.NoError(t, assembly.Close(t.Context()))
 	return cfg.Data

@@ -18,7 +18,7 @@ import (
 // openFeed turns on change recording before the stack accepts its first write.
 func (s *Stack) openFeed(ctx context.Context) error {
 	a := s.Assembly
-	s.Feed = a.NewFeed()
+	s.Feed = a.ChangeFeed().NewFeed()
 	s.Feed.Instance = service.InstanceName(s.host.Config)
 	s.Feed.Worker = !s.host.Config.Has(config.RoleAPI)
 	s.Feed.Retention = a.Config.Changes.Retention // in a worker, the tier's configuration has the recorded retention
@@ -33,10 +33,10 @@ func (s *Stack) openFeed(ctx context.Context) error {
 		}
 	}
 
-	if a.ForMigration && a.Side.Embedded == s.host.Serving().Assembly.Side.Embedded {
+	if a.Databases.ForMigration && a.Migration.Side.Embedded == s.host.Serving().Assembly.Migration.Side.Embedded {
 		return nil
 	}
-	if a.ForMigration { // in a migration, the second store records changes if the serving store does
+	if a.Databases.ForMigration { // in a migration, the second store records changes if the serving store does
 		on, err := s.host.Serving().Feed.Databases[0].Recording(ctx)
 		if err != nil {
 			return err
@@ -49,8 +49,8 @@ func (s *Stack) openFeed(ctx context.Context) error {
 	}
 	err := s.Feed.Record(ctx)
 	for _, db := range s.Feed.Databases {
-		if err == nil && !a.Record.Active() { // an empty store may have changed its tier without a migration
-			_, err = db.Mark(ctx, outbox.Use(a.Side.Needs().Registers))
+		if err == nil && !a.Migration.Record.Active() { // an empty store may have changed its tier without a migration
+			_, err = db.Mark(ctx, outbox.Use(a.Migration.Side.Needs().Registers))
 		}
 	}
 	if errors.Is(err, likes.ErrInvalid) {
@@ -81,15 +81,15 @@ func (s *Stack) startFeed(ctx context.Context) {
 	case service.RecordsChanges(s.host.Config) && regions != nil:
 		// Restart the feed when the topology changes, because only the home region delivers webhooks.
 		s.Workers.Go(ctx, "change feed", func(ctx context.Context) {
-			regions.EachView(ctx, func(ctx context.Context, _ *tier5.View) { s.Assembly.RunFeed(ctx, s.Feed, s.webhooks()) })
+			regions.EachView(ctx, func(ctx context.Context, _ *tier5.View) { s.Assembly.ChangeFeed().Run(ctx, s.Feed, s.webhooks()) })
 		})
 	case service.RecordsChanges(s.host.Config):
-		s.Workers.Go(ctx, "change feed", func(ctx context.Context) { s.Assembly.RunFeed(ctx, s.Feed, s.webhooks()) })
+		s.Workers.Go(ctx, "change feed", func(ctx context.Context) { s.Assembly.ChangeFeed().Run(ctx, s.Feed, s.webhooks()) })
 	case s.host.Server != nil && s.host.Config.Has(config.RoleAPI): // a worker's file does not decide this
 		s.Workers.Go(ctx, "unused change feed", s.Feed.RemoveIfUnused)
 	}
 	if service.Ranks(s.host.Config) {
-		s.Workers.Go(ctx, "top lists", s.Assembly.NewLists(s.Feed).Run)
+		s.Workers.Go(ctx, "top lists", s.Assembly.ChangeFeed().NewLists(s.Feed).Run)
 	} else if service.RecordsChanges(s.host.Config) {
 		s.Workers.Go(ctx, "unused top lists", func(ctx context.Context) { top.RemoveIfUnused(ctx, s.Feed) })
 	}

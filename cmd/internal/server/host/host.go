@@ -58,11 +58,11 @@ var (
 
 // Describe implements [migrate.Host].
 func (h *Host) Describe() migrate.Member {
-	m := migrate.Member{Tier: h.Serving().Assembly.Side.Tier, Aggregates: true, Databases: migrate.DatabasesOf(h.Serving().Assembly.Config.Regions...)}
+	m := migrate.Member{Tier: h.Serving().Assembly.Migration.Side.Tier, Aggregates: true, Databases: migrate.DatabasesOf(h.Serving().Assembly.Config.Regions...)}
 	m.Rules = h.Serving().rules
 	for _, s := range h.stacks {
-		m.Aggregates = m.Aggregates && (!s.Assembly.Side.Needs().Log || s.Assembly.Behind != nil)
-		for _, b := range s.Assembly.Backends {
+		m.Aggregates = m.Aggregates && (!s.Assembly.Migration.Side.Needs().Log || s.Assembly.Tier.Behind != nil)
+		for _, b := range s.Assembly.Tier.Backends {
 			if !b.Up() {
 				m.Down = b.Name()
 			}
@@ -70,14 +70,14 @@ func (h *Host) Describe() migrate.Member {
 	}
 	if waiting := h.Serving().Assembly.LocalSpool(); waiting != nil {
 		m.Spooled = waiting.Len()
-		m.HasSpool = h.Config.Has(config.RoleAPI) && h.Serving().Assembly.Side.Needs().Cache
+		m.HasSpool = h.Config.Has(config.RoleAPI) && h.Serving().Assembly.Migration.Side.Needs().Cache
 	}
 	return m
 }
 
 // Follow implements [migrate.Host].
 func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
-	h.Serving().Assembly.SetMigration(&r)
+	h.Serving().Assembly.Migration.Follow(&r)
 	wanted := tiermove.OpenSides(h.Config, &r)
 	h.closeUnwanted(ctx, wanted)
 	serving, err := h.open(ctx, &r, wanted[0])
@@ -92,7 +92,7 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	if err := h.takeOver(ctx, &r, serving); err != nil {
 		return err
 	}
-	serving.Assembly.SetRole(tiermove.Role(&r))
+	serving.Assembly.Tier.SetRole(tiermove.Role(&r))
 	if err := h.serve(ctx, serving); err != nil {
 		return err
 	}
@@ -109,10 +109,10 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	switch {
 	case len(wanted) > 1:
 		_, err = h.open(ctx, &r, wanted[1])
-	case serving.Assembly.ForMigration && h.Server != nil:
-		err = serving.Assembly.RecordProfile(ctx)
-	case serving.Assembly.ForMigration:
-		err = serving.Assembly.RecordTier(ctx)
+	case serving.Assembly.Databases.ForMigration && h.Server != nil:
+		err = serving.Assembly.Databases.RecordProfile(ctx)
+	case serving.Assembly.Databases.ForMigration:
+		err = serving.Assembly.Databases.RecordTier(ctx)
 	}
 	return err
 }
@@ -130,7 +130,7 @@ func (h *Host) Move(r migrate.Record) (migrate.Move, error) {
 // Recounting implements [migrate.RecountingHost].
 func (h *Host) Recounting(ctx context.Context) (string, error) {
 	for _, s := range *h.moving.Load() {
-		if progress, err := s.Assembly.Recounting(ctx); progress != "" || err != nil {
+		if progress, err := s.Assembly.Tier.Recounting(ctx); progress != "" || err != nil {
 			return progress, err
 		}
 	}
@@ -151,11 +151,11 @@ func (h *Host) serve(ctx context.Context, to *Stack) error {
 	if err := h.swap(ctx, to); err != nil {
 		return err
 	}
-	if from != nil && from.Assembly.Side.Embedded != to.Assembly.Side.Embedded {
+	if from != nil && from.Assembly.Migration.Side.Embedded != to.Assembly.Migration.Side.Embedded {
 		to.Assembly.RecordFolder(ctx)
 	}
 	if from != nil {
-		from.Assembly.SetRole(tiers.Standby)
+		from.Assembly.Tier.SetRole(tiers.Standby)
 	}
 	if h.Stopping.Load() {
 		to.Health.Stopping()
@@ -177,7 +177,7 @@ func (s *Stack) forgetCatalog() {
 // closeUnwanted closes every stack that is neither serving nor one of the given sides.
 func (h *Host) closeUnwanted(ctx context.Context, wanted []migrate.Side) {
 	h.stacks = slices.DeleteFunc(h.stacks, func(s *Stack) bool {
-		if s == h.Serving() || slices.ContainsFunc(wanted, s.Assembly.Side.Same) {
+		if s == h.Serving() || slices.ContainsFunc(wanted, s.Assembly.Migration.Side.Same) {
 			return false
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.Config.Stop)
@@ -189,7 +189,7 @@ func (h *Host) closeUnwanted(ctx context.Context, wanted []migrate.Side) {
 
 // find returns the open stack that runs the given side of the migration, or nil.
 func (h *Host) find(side migrate.Side) *Stack {
-	if i := slices.IndexFunc(h.stacks, func(s *Stack) bool { return s.Assembly.Side.Same(side) }); i >= 0 {
+	if i := slices.IndexFunc(h.stacks, func(s *Stack) bool { return s.Assembly.Migration.Side.Same(side) }); i >= 0 {
 		return h.stacks[i]
 	}
 	return nil
@@ -232,8 +232,8 @@ func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 	}
 	// A move between SQLite and Postgres copies the item types, so that move does not register them here.
 	a, err := serving.OpenSide(ctx, cfg, side, service.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()})
-	if err == nil && side.Embedded == serving.Side.Embedded {
-		a, err = a.OrClose(ctx, tiermove.CheckSameService(ctx, a.Registry(), r))
+	if err == nil && side.Embedded == serving.Migration.Side.Embedded {
+		a, err = a.OrClose(ctx, tiermove.CheckSameService(ctx, a.Migration.Registry, r))
 	}
 	if err != nil {
 		return nil, err
@@ -258,7 +258,7 @@ func (h *Host) close(ctx context.Context) (err error) {
 // registry forwards each call to the registry of the stack that currently serves.
 type registry struct{ h *Host }
 
-func (r registry) now() migrate.Registry { return r.h.Serving().Assembly.Registry() }
+func (r registry) now() migrate.Registry { return r.h.Serving().Assembly.Migration.Registry }
 
 func (r registry) LoadMigration(ctx context.Context) ([]byte, error) {
 	return r.now().LoadMigration(ctx)

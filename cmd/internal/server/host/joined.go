@@ -41,7 +41,7 @@ func (c *joinCheck) step(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, warmUp)
 	defer cancel()
 	a := c.stack.Assembly
-	isNew, err := regionsync.IsNew(ctx, a.Region())
+	isNew, err := regionsync.IsNew(ctx, a.Databases.Region())
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (c *joinCheck) step(ctx context.Context) error {
 		c.holdBack()
 	}
 
-	left, err := regionsync.Uncounted(ctx, a.Region())
+	left, err := regionsync.Uncounted(ctx, a.Databases.Region())
 	if errors.Is(err, regionsync.ErrGap) {
 		if !c.reportedGap {
 			c.holdBack()
@@ -66,8 +66,8 @@ func (c *joinCheck) step(ctx context.Context) error {
 	if !c.heldBack {
 		return lifecycle.ErrDone
 	}
-	if a.FilterSize != nil {
-		if _, bytes := a.FilterSize(); bytes == 0 {
+	if a.Tier.FilterSize != nil {
+		if _, bytes := a.Tier.FilterSize(); bytes == 0 {
 			return nil
 		}
 	}

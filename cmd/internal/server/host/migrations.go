@@ -17,7 +17,7 @@ import (
 // Start begins to serve tier t, and takes ownership of it. The host then follows migrations until the caller closes the
 // given [lifecycle.Stack].
 func (h *Host) Start(ctx context.Context, a *service.Assembly, opened *lifecycle.Stack) error {
-	a.SetMigration(&a.Record)
+	a.Migration.Follow(&a.Migration.Record)
 	h.base = a.Base
 	first, err := h.newStack(ctx, a)
 	if err != nil {
@@ -66,7 +66,7 @@ func StandIn(ctx context.Context, cfg config.Config, svc *service.Service) (alon
 	if err := svc.Close(ctx); err != nil {
 		return false, err
 	}
-	if svc.Assembly.Side.Embedded && !status.Record.Active() { // a migration under way drains its tiers itself
+	if svc.Assembly.Migration.Side.Embedded && !status.Record.Active() { // a migration under way drains its tiers itself
 		if err := service.ApplyBacklog(ctx, svc.Assembly.Config); err != nil {
 			return false, fmt.Errorf("the data folder's backlog cannot be applied; it is kept, and no migration was started: %w", err)
 		}
@@ -74,7 +74,7 @@ func StandIn(ctx context.Context, cfg config.Config, svc *service.Service) (alon
 
 	// Use the recorded rules. The tier and the regions, too, may have come from the data folder.
 	serving := svc.Assembly.Config
-	if !svc.Assembly.Side.Embedded && !serving.Needs().Regions {
+	if !svc.Assembly.Migration.Side.Embedded && !serving.Needs().Regions {
 		serving = serving.WithBackends(cfg)
 	}
 	serving.Roles = []string{config.RoleAggregator}
@@ -85,7 +85,7 @@ func StandIn(ctx context.Context, cfg config.Config, svc *service.Service) (alon
 
 	// Start a host, which takes over the installation's Migrate and Close.
 	h := &Host{Config: serving, Log: service.Quiet(), RegionMetrics: sync.OnceValue(telemetry.New().Regions)}
-	if a.Side.Embedded {
+	if a.Migration.Side.Embedded {
 		h.Config = a.MigrationConfig(cfg)
 	}
 	if a.Stores.Spool != nil {

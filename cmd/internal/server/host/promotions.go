@@ -41,7 +41,7 @@ func (s *Stack) CheckCatalog(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.host.Config.HTTP.RequestTimeout)
 	defer cancel()
-	if missed, err := regionsync.MissedPromotion(ctx, s.Assembly.Region(), v.Topology); missed || err != nil {
+	if missed, err := regionsync.MissedPromotion(ctx, s.Assembly.Databases.Region(), v.Topology); missed || err != nil {
 		c.failed = time.Now()
 		return errOldCatalog
 	}

@@ -29,5 +29,5 @@ func (h *Host) commitRules(ctx context.Context, r *migrate.Record, serving *serv
 	if !r.Active() { // a server may have lifted them since
 		return nil
 	}
-	return profile.Edit(ctx, serving.Tables()[0], func(p *profile.Profile) { p.Policy = p.Policy.Or(tiermove.AddedPolicy(r)) })
+	return profile.Edit(ctx, serving.Databases.Tables()[0], func(p *profile.Profile) { p.Policy = p.Policy.Or(tiermove.AddedPolicy(r)) })
 }

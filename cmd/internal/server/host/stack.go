@@ -52,7 +52,7 @@ func (h *Host) newStack(ctx context.Context, a *service.Assembly) (s *Stack, err
 		err = s.openFeed(ctx)
 	}
 	if err == nil && a.Config.Needs().Regions {
-		a.StartRegionWorkers(ctx, h.RegionMetrics(), s.Health.Stopping)
+		a.Regions.StartWorkers(ctx, a.Tier, a.Migration, h.RegionMetrics(), s.Health.Stopping)
 		if a.Config.Embedded && a.Config.Region == a.Config.Home() {
 			err = a.StartEmbedded(ctx, h.Server)
 		}
@@ -107,7 +107,7 @@ func (s *Stack) awaitCatalog(ctx context.Context) (outdated bool) {
 	ctx, cancel := context.WithTimeout(ctx, warmUp)
 	defer cancel()
 	for {
-		if now, err := regionsync.Outdated(ctx, s.Assembly.Region()); err == nil {
+		if now, err := regionsync.Outdated(ctx, s.Assembly.Databases.Region()); err == nil {
 			outdated = now
 		}
 		if !outdated || retry.Sleep(ctx, 100*time.Millisecond) != nil {
@@ -123,7 +123,7 @@ func (s *Stack) close(ctx context.Context) error {
 // Ready returns nil if all backends are up and counts are fresh.
 func (s *Stack) Ready(ctx context.Context) error {
 	a := s.Assembly
-	for _, b := range a.Backends {
+	for _, b := range a.Tier.Backends {
 		if !b.Up() {
 			return b.Err()
 		}
@@ -138,11 +138,11 @@ func (s *Stack) Ready(ctx context.Context) error {
 			return err
 		}
 	}
-	if a.Held != nil && a.Held() == 0 {
+	if a.Tier.Held != nil && a.Tier.Held() == 0 {
 		return errors.New("it has no instance id yet")
 	}
 	// Use a new item id each time, so that the count cannot come from a cache.
-	count := a.Service.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: likes.ItemID(time.Now().UnixMicro())}}, nil)[0]
+	count := a.Tier.Service.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: likes.ItemID(time.Now().UnixMicro())}}, nil)[0]
 	if count.Err == nil && count.Source == likes.FromStale {
 		return errors.New("its counts are behind the log")
 	}

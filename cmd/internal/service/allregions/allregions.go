@@ -84,11 +84,11 @@ func (a *Regions) runEmbedded(ctx context.Context) error {
 		return err
 	}
 	a.opened.Push("regions", region.Close)
-	if region.EmbeddedRegions() == nil {
+	if region.Regions.Embedded() == nil {
 		return ErrNoRegions
 	}
 	a.cfg, a.Topology = region.Config, region.Stores.Regions.View().Topology
-	for _, r := range region.EmbeddedRegions() {
+	for _, r := range region.Regions.Embedded() {
 		a.reached[r.Config.Region] = r.Assembly
 	}
 	return nil
@@ -118,7 +118,7 @@ func (a *Regions) reach(ctx context.Context, name string) error {
 		return err
 	}
 	a.opened.Push("region "+name, r.Close)
-	t, err := r.Region().Topology(ctx)
+	t, err := r.Databases.Region().Topology(ctx)
 	if err != nil {
 		return fmt.Errorf("region %s: %w", name, err)
 	}
@@ -133,7 +133,7 @@ func (a *Regions) reach(ctx context.Context, name string) error {
 // is the region's only one.
 func (a *Regions) Whole(ctx context.Context, name string) (*tier5.Stores, error) {
 	if region := a.reached[name]; region != nil && !a.cfg.Embedded {
-		switch r, err := migrate.Load(ctx, region.Registry()); {
+		switch r, err := migrate.Load(ctx, region.Migration.Registry); {
 		case err != nil:
 			return nil, err
 		case r.Active() && r.Repartitions():
@@ -151,7 +151,7 @@ func (a *Regions) addStores(ctx context.Context, name string) (*tier5.Stores, er
 		return nil, cmp.Or(a.failed[name], usageerr.Errorf("%q is not one of the regions %v", name, a.Regions))
 	}
 	err := region.AddStores(ctx, tiermove.WithLog)
-	return region.Region(), err
+	return region.Databases.Region(), err
 }
 
 // home returns the home region's databases. If they have no topology yet, it stores a.Topology there.
@@ -160,7 +160,7 @@ func (a *Regions) home(ctx context.Context) (*tier5.Stores, error) {
 	if region == nil {
 		return nil, fmt.Errorf("the home region is out of reach; if it is lost, run `likectl regions promote NAME --lost` first: %w", a.failed[a.Home])
 	}
-	home := region.Region()
+	home := region.Databases.Region()
 	_, err := home.Adopt(ctx, a.Topology)
 	return home, err
 }
@@ -173,7 +173,7 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 		return j, usageerr.Errorf("name the region that joins with --region; %s is the home region, which the others join", a.Home)
 	}
 	if region := a.reached[name]; region != nil {
-		if j.Already, err = regionsync.HasJoined(ctx, region.Region()); j.Already || err != nil {
+		if j.Already, err = regionsync.HasJoined(ctx, region.Databases.Region()); j.Already || err != nil {
 			return j, err
 		}
 	}
@@ -181,7 +181,7 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 	if _, err := a.home(ctx); err != nil {
 		return j, err
 	}
-	r, err := migrate.Load(ctx, a.reached[a.Home].Registry())
+	r, err := migrate.Load(ctx, a.reached[a.Home].Migration.Registry)
 	if err != nil {
 		return j, err
 	}
@@ -203,7 +203,7 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 	if err := joining.AddDeadLetters(ctx); err != nil {
 		return j, err
 	}
-	return regionsync.Join(ctx, joining.Region(), a.reached[a.Home].Region(), progress)
+	return regionsync.Join(ctx, joining.Databases.Region(), a.reached[a.Home].Databases.Region(), progress)
 }
 
 // Leave removes a region without copying anything from it.
@@ -235,10 +235,10 @@ func (a *Regions) Promote(ctx context.Context, name string, lost, execute bool) 
 		if opened == nil {
 			continue
 		}
-		if r, err := migrate.Load(ctx, opened.Registry()); region == a.Home && (err != nil || r.Active()) {
+		if r, err := migrate.Load(ctx, opened.Migration.Registry); region == a.Home && (err != nil || r.Active()) {
 			return out, cmp.Or(err, usageerr.Errorf("a migration is under way; finish it or roll it back first; nothing was changed"))
 		}
-		p.Regions = append(p.Regions, opened.Region())
+		p.Regions = append(p.Regions, opened.Databases.Region())
 	}
 	return p.Run(ctx)
 }

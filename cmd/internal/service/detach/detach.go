@@ -93,11 +93,11 @@ func (s Store) checkDetachable(ctx context.Context) error {
 		return err
 	}
 	if r.Exists() && (s.Config.Needs().Log || r.Open()[0].Needs().Log) {
-		if side := tiermove.OpenSides(s.Config, r)[0]; side.Tier != s.Config.Tier {
+		if side := tiermove.OpenSides(*s.Config, r)[0]; side.Tier != s.Config.Tier {
 			return usageerr.Errorf("%s has been migrated to %v; nothing was changed; give its own configuration for that tier with -c", s.Name, side)
 		}
 	}
-	if _, err := tiers.CheckPlacement(ctx, s.Config, s.Postgres[0], s.Postgres[0], false); err != nil {
+	if _, err := tiers.CheckPlacement(ctx, *s.Config, s.Postgres[0], s.Postgres[0], false); err != nil {
 		return usageerr.Mark(err)
 	}
 	return s.CheckRegions(ctx, false)

@@ -37,7 +37,7 @@ func NewCounters(cfg config.Config, known []tables.Row, where string) (added []t
 
 // CheckTypes returns a configuration error for item types that conflict with the stored ones.
 func (d *Databases) CheckTypes(ctx context.Context, register bool) (err error) {
-	known, types := d.Stores.All, ItemTypes(d.Config)
+	known, types := d.Stores.All, ItemTypes(*d.Config)
 	if register {
 		err = known.RegisterItemTypes(ctx, types)
 	} else {

@@ -24,8 +24,8 @@ import (
 
 // Databases are a service's open databases, with the configuration to check against them.
 type Databases struct {
-	Config config.Config
-	Stores tiers.Stores
+	Config *config.Config
+	Stores *tiers.Stores
 	// ForMigration is set if the store was opened for a migration, which may still be copying data into it.
 	ForMigration bool
 
@@ -33,7 +33,7 @@ type Databases struct {
 }
 
 // Region returns the stores as a region of tier 5.
-func (d *Databases) Region() *tier5.Stores { return d.Stores.Region(d.Config) }
+func (d *Databases) Region() *tier5.Stores { return d.Stores.Region(*d.Config) }
 
 // Tables returns row-level access to each database.
 func (d *Databases) Tables() []tables.Store {
@@ -112,15 +112,15 @@ func (d *Databases) ReplaceRules(ctx context.Context, rules stored.Rules) (earli
 
 func (d *Databases) describeTier(p *stored.Profile) {
 	p.Tier, p.Regions = d.Config.Tier, d.Config.RegionNames()
-	p.Topic = cmp.Or(tiermove.SideOf(d.Config).Topic, p.Topic) // a tier without a log keeps the topic, which may have unapplied records
+	p.Topic = cmp.Or(tiermove.SideOf(*d.Config).Topic, p.Topic) // a tier without a log keeps the topic, which may have unapplied records
 }
 
 // syncTextIDs updates the marker file and the SQL views, which depend on the kinds of ids.
 func (d *Databases) syncTextIDs(ctx context.Context) error {
-	if _ = os.Remove(TextUsersMarker(d.Config)); d.Stores.Engine == tiers.Postgres && d.Config.IDs.Text().Users {
-		_ = os.WriteFile(TextUsersMarker(d.Config), nil, 0o600) // the folder may be read-only
+	if _ = os.Remove(TextUsersMarker(*d.Config)); d.Stores.Engine == tiers.Postgres && d.Config.IDs.Text().Users {
+		_ = os.WriteFile(TextUsersMarker(*d.Config), nil, 0o600) // the folder may be read-only
 	}
-	return d.syncViews(ctx, d.Config.IDs.Text(), ItemTypes(d.Config))
+	return d.syncViews(ctx, d.Config.IDs.Text(), ItemTypes(*d.Config))
 }
 
 // syncViews creates the SQL views, at the tiers whose first database has all likes.
@@ -196,7 +196,7 @@ func (d *Databases) CheckRegions(ctx context.Context, starting bool) error {
 			"use the configuration that the servers of tier 5 run with, or leave that tier with `likectl migrate`", d.Config.Tier)
 	}
 	for _, name := range topology.Regions {
-		if _, err := tiermove.Region(d.Config, topology, name); err != nil {
+		if _, err := tiermove.Region(*d.Config, topology, name); err != nil {
 			return usageerr.Errorf("%v; nothing was changed", err)
 		}
 		if !topology.Exists() && !slices.Contains(d.Config.RegionNames(), name) {

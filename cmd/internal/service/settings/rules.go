@@ -35,7 +35,7 @@ func (d *Databases) RecordRules(ctx context.Context, text ids.Text, counters sto
 	if err != nil {
 		return err
 	}
-	spellings := ItemTypes(d.Config)
+	spellings := ItemTypes(*d.Config)
 	if before.Tier != 0 {
 		spellings = nil
 	}

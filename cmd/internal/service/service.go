@@ -61,7 +61,7 @@ type Service struct {
 	Assembly *Assembly
 }
 
-// Access is implemented by both [adminapi.Client] and [Assembly]. See [Assembly] for the documentation of the methods.
+// Access is implemented by both [adminapi.Client] and the parts of an [Assembly], which document the methods.
 type Access interface {
 	store.CatalogWriter
 	store.Transfer
@@ -73,6 +73,16 @@ type Access interface {
 	ReadChanges(ctx context.Context, cursor string) (changes.Page, error)
 	Backup(ctx context.Context, noWait bool) (io.ReadCloser, error)
 }
+
+// direct is the [Access] of a command that has opened the stores itself.
+type direct struct {
+	*Assembly
+	Backups
+	ChangeFeed
+	store.Inspector
+}
+
+func (a *Assembly) access() direct { return direct{a, a.Backups(), a.ChangeFeed(), a.Inspector()} }
 
 // Open connects to the admin listener if at.Admin is set. Otherwise it opens the stores.
 func (at Target) Open(ctx context.Context, o Options) (*Service, error) {
@@ -97,15 +107,15 @@ func (at Target) Open(ctx context.Context, o Options) (*Service, error) {
 		return nil, err
 	}
 
-	svc := &Service{Access: a, Walker: a.Walker, Name: a.Backend, Types: a.Types(), IDs: a.Codec, Shards: a.Shards, Close: a.Close, Assembly: a}
+	svc := &Service{Access: a.access(), Walker: a.Tier.Walker, Name: a.Backend, Types: a.Types(), IDs: a.Codec, Shards: a.Tier.Shards, Close: a.Close, Assembly: a}
 	svc.CatalogPage = a.CatalogPage
-	svc.SelectChanges = a.settleAndSelect
+	svc.SelectChanges = a.ChangeFeed().settleAndSelect
 	svc.Moderator = a.Moderator()
 	if o.Migrate {
 		if a.onSQLite() { // a migration starts its own substitutes, on other ports
 			svc.Name = a.StoreName()
 		}
-		control := tiermove.Control(a.MigrationConfig(at.Config), a.Registry(), a.AsSide())
+		control := tiermove.Control(a.MigrationConfig(at.Config), a.Migration.Registry, a.AsSide())
 		svc.Migrate = tiermove.ThroughServer(at.Config, control).Do
 	}
 
@@ -114,13 +124,13 @@ func (at Target) Open(ctx context.Context, o Options) (*Service, error) {
 		err = a.RequireSecret(ctx)
 	}
 	if err == nil && !o.AnyIDs {
-		err = a.CheckIDs(ctx, false)
+		err = a.Databases.CheckIDs(ctx, false)
 	}
 	if err == nil && o.Replica {
 		err = svc.readReplicas(ctx)
 	}
 	if err == nil && o.Erase {
-		a.offline.Push("erased users in the change feed", a.NewFeed().Settle)
+		a.offline.Push("erased users in the change feed", a.ChangeFeed().NewFeed().Settle)
 		svc.Registry, err = a.Receipts(a.Config)
 	}
 	_, err = a.OrClose(ctx, err)

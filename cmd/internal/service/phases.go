@@ -19,7 +19,7 @@ func (a *Assembly) open(ctx context.Context) error {
 		return err
 	}
 	// The store decides on the tier and the rules, unless a running migration has chosen them.
-	if !a.ForMigration {
+	if !a.Databases.ForMigration {
 		if err := a.followStore(ctx); err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func (a *Assembly) openDatabases(ctx context.Context) error {
 }
 
 func (a *Assembly) openEmbedded(ctx context.Context) error {
-	fillsFile := a.options.Restore || a.ForMigration
+	fillsFile := a.options.Restore || a.Databases.ForMigration
 	if !fillsFile {
 		if err := CheckOwnFile(ctx, a.Config); err != nil {
 			return err
@@ -70,6 +70,7 @@ func (a *Assembly) openEmbedded(ctx context.Context) error {
 	dir := a.local.dir
 	db := a.local.db
 	a.Stores = embeddedStores(db)
+	a.Migration.Registry = a.local.registry
 	if a.Config.Needs().Registers {
 		a.Stores.Registers = db.EdgeRegisters()
 		a.Stores.RegistersFound = true
@@ -113,7 +114,7 @@ func (a *Assembly) check(ctx context.Context) (err error) {
 			err = fmt.Errorf("%s: %w", a.Backend, err)
 		}
 	}()
-	if err := a.CheckRegions(ctx, a.options.Serve); err != nil {
+	if err := a.Databases.CheckRegions(ctx, a.options.Serve); err != nil {
 		return err
 	}
 	if err := a.checkServable(ctx); err != nil {
@@ -121,14 +122,14 @@ func (a *Assembly) check(ctx context.Context) (err error) {
 	}
 	register := a.options.Register && !a.following
 	if register {
-		if err := a.CheckIDs(ctx, a.options.Serve); err != nil {
+		if err := a.Databases.CheckIDs(ctx, a.options.Serve); err != nil {
 			return err
 		}
 	}
-	if err := a.CheckCounters(ctx, register); err != nil {
+	if err := a.Databases.CheckCounters(ctx, register); err != nil {
 		return err
 	}
-	return a.CheckTypes(ctx, register)
+	return a.Databases.CheckTypes(ctx, register)
 }
 
 // openOthers opens the tier's backends other than its databases. They may be down.
@@ -162,7 +163,7 @@ func (a *Assembly) openOthers(ctx context.Context) error {
 		if err := a.openProbes(ctx); err != nil {
 			return err
 		}
-		if err := a.openGlobal(ctx); err != nil {
+		if err := a.Regions.openGlobal(ctx); err != nil {
 			return err
 		}
 	}
@@ -176,7 +177,7 @@ func (a *Assembly) openOthers(ctx context.Context) error {
 	}
 
 	if needs.Regions {
-		a.addPeers()
+		a.Regions.addPeers()
 	}
 	a.Backend = backends.Describe(a.Config, &a.Stores, a.Backend)
 	return nil
@@ -184,7 +185,7 @@ func (a *Assembly) openOthers(ctx context.Context) error {
 
 // assemble starts the tier over the open stores, and then the parts that need it.
 func (a *Assembly) assemble(ctx context.Context) error {
-	upstream := &backlogs.Upstream{Config: &a.Config, Stores: &a.Stores, Peers: &a.peers, SharesFolder: sharesFolder}
+	upstream := &backlogs.Upstream{Config: &a.Config, Stores: &a.Stores, Peers: &a.Regions.peers, SharesFolder: sharesFolder}
 	if err := a.startTier(ctx, upstream); err != nil {
 		return err
 	}
@@ -194,7 +195,7 @@ func (a *Assembly) assemble(ctx context.Context) error {
 
 	needs := a.Config.Needs()
 	if needs.Regions {
-		if err := a.followTopology(ctx); err != nil {
+		if err := a.Regions.followTopology(ctx, a.Tier); err != nil {
 			return err
 		}
 	}
@@ -206,22 +207,22 @@ func (a *Assembly) assemble(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		a.Backends = append(a.Backends, disk)
+		a.Tier.Backends = append(a.Tier.Backends, disk)
 	}
 	return nil
 }
 
 func (a *Assembly) startTier(ctx context.Context, upstream *backlogs.Upstream) error {
-	a.Stores.OtherLog = a.otherLog
+	a.Stores.OtherLog = a.Migration.otherLog
 	a.Stores.Upstream = upstream.OfUser
 	a.Stores.Ends = func(ctx context.Context) ([]store.LogBounds, error) {
 		_, ends, err := a.logEnds(ctx)
 		return ends, err
 	}
-	o := tiers.Options{Serve: a.options.Serve, Hooks: a.options.Hooks, Log: a.log, Role: tiermove.Role(&a.Record), Migrating: a.Record.Active()}
-	if a.ForMigration && o.Serve {
+	o := tiers.Options{Serve: a.options.Serve, Hooks: a.options.Hooks, Log: a.log, Role: tiermove.Role(&a.Migration.Record), Migrating: a.Migration.Record.Active()}
+	if a.Databases.ForMigration && o.Serve {
 		o.Role = tiers.Standby
-		o.Migrating = a.Migration().Active()
+		o.Migrating = a.Migration.Current().Active()
 	}
 	tier, err := tiers.Open(ctx, a.Config, a.Stores, o)
 	if err != nil {
@@ -238,7 +239,7 @@ func (a *Assembly) deferChecks(ctx context.Context) error {
 	if !a.Config.Needs().Log {
 		steps = append(steps, func(ctx context.Context) error { return backends.RequireSingleDatabase(ctx, a.shared) })
 	}
-	if a.isServer() && !a.ForMigration {
+	if a.isServer() && !a.Databases.ForMigration {
 		steps = append(steps, a.CheckRules)
 	}
 	steps = append(steps, a.check, a.sweepAfterTier1)
@@ -247,7 +248,7 @@ func (a *Assembly) deferChecks(ctx context.Context) error {
 	}
 	steps = append(steps, a.identify)
 	for _, step := range steps {
-		if err := a.WhenAnswered(ctx, step); err != nil {
+		if err := a.Tier.WhenAnswered(ctx, step); err != nil {
 			return err
 		}
 	}

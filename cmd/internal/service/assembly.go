@@ -10,7 +10,6 @@ import (
 	"likectl/cmd/internal/service/backlogs"
 	"likectl/cmd/internal/service/erasure"
 	"likectl/cmd/internal/service/settings"
-	"likectl/migrate"
 	"likectl/migrate/tiermove"
 	"likectl/pkg/api/httpapi"
 	"likectl/pkg/base/cache/journal"
@@ -24,27 +23,29 @@ import (
 	"likectl/tiers"
 )
 
-// Assembly is an open tier together with its stores. A Assembly returned by [OpenStores] has only the stores.
+// Assembly is an open tier together with its stores. One that [OpenStores] returns has only the stores.
 type Assembly struct {
-	*tiers.Tier
-	settings.Databases
+	Config config.Config
+	// Base is Config without the restrictions of a migration that can still be rolled back.
+	Base   config.Config
+	Stores tiers.Stores
+	Tier   *tiers.Tier
+
+	// Databases checks and records the settings that the store keeps.
+	Databases *settings.Databases
+	Migration *Migration
+	Regions   *Regions
+
 	// Secret is the key that signs tokens. For a service on Postgres, [Assembly.LoadSecret] sets it.
 	Secret []byte
 	// Backend says in a few words where the data is.
-	Backend string
-	// Side describes this tier as the source or target of a migration. Record is the migration record as it was when the tier
-	// was opened.
-	Side     migrate.Side
-	Record   migrate.Record
+	Backend  string
 	Postgres []*postgres.Store
 	// Journal is polled only in a process that serves the API.
 	Journal  *journal.Follower
 	Codec    ids.Codec
 	Deferrer httpapi.Deferrer // nil unless the tier has both text ids and a spool
-	// Base is Config without the restrictions of a migration that can still be rolled back.
-	Base config.Config
 
-	regional
 	ruleSource
 	backlogs *backlogs.Waiter
 	derived  *erasure.Copies
@@ -60,10 +61,17 @@ type Assembly struct {
 	records    *localcache.Records
 }
 
-func newAssembly(cfg config.Config, o Options) *Assembly {
+// newAssembly returns an assembly with nothing open. The two tiers of a migration share l.
+func newAssembly(cfg config.Config, o Options, l *local) *Assembly {
 	cfg.Redis.Timeout = redisTimeout(cfg)
-	a := &Assembly{Databases: settings.Databases{Config: cfg}, Base: cfg, Side: tiermove.SideOf(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
-	a.peers = backends.Peers{Config: &a.Config, Stores: &a.Stores}
+
+	a := &Assembly{Config: cfg, Base: cfg, options: o, local: l, log: cmp.Or(o.Log, Quiet())}
+	a.Databases = &settings.Databases{Config: &a.Config, Stores: &a.Stores}
+	a.Migration = &Migration{Side: tiermove.SideOf(cfg), config: &a.Config, local: l}
+	a.Regions = &Regions{
+		config: &a.Config, stores: &a.Stores, secret: &a.Secret, serve: o.Serve, opened: &a.opened, log: a.log,
+		peers: backends.Peers{Config: &a.Config, Stores: &a.Stores},
+	}
 	return a
 }
 
