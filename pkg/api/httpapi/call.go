@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
-	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -289,23 +288,7 @@ func (c *call) recovered(ctx context.Context, p any) {
 	if err, ok := p.(error); ok && errors.Is(err, http.ErrAbortHandler) {
 		panic(p)
 	}
-	c.answer(ctx, fmt.Errorf("%w: %v\n%s", errPanic, p, stack()))
-}
-
-// stack returns the call stack without the arguments that debug.Stack prints,
-// since they may contain ids.
-func stack() string {
-	const deepest = 64
-	var pcs [deepest]uintptr
-	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])])
-	var b strings.Builder
-	for {
-		f, more := frames.Next()
-		fmt.Fprintf(&b, "%s %s:%d\n", f.Function, f.File, f.Line)
-		if !more {
-			return b.String()
-		}
-	}
+	c.answer(ctx, fmt.Errorf("%w: %v\n%s", errPanic, p, Stack()))
 }
 
 // log records error details that are hidden from the client. It logs every internal error. Warnings are limited to

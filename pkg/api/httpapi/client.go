@@ -10,7 +10,7 @@ import (
 
 // sender is the client of a like or an unlike.
 type sender struct {
-	conn *conn
+	conn *Conn
 	// patience is how long after its arrival the write may still be ordered.
 	patience time.Duration
 }
@@ -18,7 +18,7 @@ type sender struct {
 // Gone reports whether the connection is closed, or the request is too old; see [admission.Client]. The age matters if
 // the process was paused before it read the request, and a proxy does not pass on the client's disconnect.
 func (s *sender) Gone() bool {
-	open, silentFor := s.conn.state()
+	open, silentFor := s.conn.State()
 	return !open || silentFor > s.patience
 }
 
@@ -31,23 +31,23 @@ func (c *call) failedByHangUp(err error) bool {
 	if !errors.Is(err, admission.ErrAbandoned) && !errors.Is(err, context.Canceled) {
 		return false
 	}
-	x, ok := c.w.(*exchange)
-	if !ok {
+	peer := ConnOf(c.w)
+	if peer == nil {
 		return errors.Is(c.r.Context().Err(), context.Canceled)
 	}
-	open, _ := x.conn.state()
+	open, _ := peer.State()
 	return !open
 }
 
 // watchClient returns a context with which the service drops the request's writes once its client has gone. Under
 // net/http it returns ctx unchanged, because a disconnect cancels that context.
 func (c *call) watchClient(ctx context.Context) context.Context {
-	x, ok := c.w.(*exchange)
-	if !ok {
+	peer := ConnOf(c.w)
+	if peer == nil {
 		return ctx
 	}
 
 	// A request queues, runs, and may get the same time again to defer its writes.
 	limits := &c.api.cfg.Limits
-	return admission.WithClient(ctx, &sender{conn: x.conn, patience: limits.MaxWait + 2*limits.RequestTimeout})
+	return admission.WithClient(ctx, &sender{conn: peer, patience: limits.MaxWait + 2*limits.RequestTimeout})
 }

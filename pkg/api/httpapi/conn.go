@@ -17,11 +17,11 @@ type listener struct {
 	closing atomic.Bool
 
 	mu   sync.Mutex
-	open map[*conn]struct{}
+	open map[*Conn]struct{}
 }
 
 func newListener(l net.Listener, limit int) *listener {
-	return &listener{Listener: l, limit: limit, open: make(map[*conn]struct{})}
+	return &listener{Listener: l, limit: limit, open: make(map[*Conn]struct{})}
 }
 
 // Accept returns the next connection that is within the limit.
@@ -38,13 +38,13 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-func (l *listener) add(raw net.Conn) *conn {
+func (l *listener) add(raw net.Conn) *Conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.open) >= l.limit {
 		return nil
 	}
-	c := &conn{Conn: raw, from: l, remote: raw.RemoteAddr().String()}
+	c := &Conn{Conn: raw, from: l, remote: raw.RemoteAddr().String()}
 	l.open[c] = struct{}{}
 	return c
 }
@@ -67,9 +67,9 @@ func (l *listener) closeAll() {
 	}
 }
 
-// conn is an accepted connection. Only the goroutine that serves it may change its fields. The exceptions are
-// conn.unread and conn.once.
-type conn struct {
+// Conn is an accepted connection. Only the goroutine that serves it may change its fields. The exceptions are
+// Conn.unread and conn.once.
+type Conn struct {
 	net.Conn
 	from   *listener
 	remote string // the client's address
@@ -85,7 +85,7 @@ type conn struct {
 }
 
 // Read implements [io.Reader]. It starts the body timeout when it first waits for body bytes.
-func (c *conn) Read(b []byte) (int, error) {
+func (c *Conn) Read(b []byte) (int, error) {
 	if c.bodyTime > 0 {
 		if err := c.SetReadDeadline(time.Now().Add(c.bodyTime)); err != nil {
 			return 0, err
@@ -108,7 +108,7 @@ const (
 //
 // Closing a socket with unread input causes a TCP reset, which can make the client lose the response, such as a 413 or
 // 408. So if the client may still be sending, Close first discards input for a short time, except during shutdown.
-func (c *conn) Close() error {
+func (c *Conn) Close() error {
 	c.once.Do(func() {
 		if c.unread.Load() && !c.from.closing.Load() && c.CloseWrite() == nil && c.SetReadDeadline(time.Now().Add(lingerTime)) == nil {
 			_, _ = io.CopyN(io.Discard, c.Conn, lingerBytes) // ends at EOF, the deadline or the byte limit
@@ -121,7 +121,7 @@ func (c *conn) Close() error {
 }
 
 // CloseWrite shuts down the sending side.
-func (c *conn) CloseWrite() error {
+func (c *Conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}

@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// state asks the kernel whether the client still has the connection open, and how long ago its last byte arrived. It
+// State asks the kernel whether the client still has the connection open, and how long ago its last byte arrived. It
 // reads no data, so any goroutine may call it. A connection that is not TCP counts as open.
-func (c *conn) state() (open bool, silentFor time.Duration) {
+func (c *Conn) State() (open bool, silentFor time.Duration) {
 	socket, ok := c.Conn.(syscall.Conn)
 	if !ok {
 		return true, 0

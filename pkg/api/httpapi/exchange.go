@@ -16,7 +16,7 @@ import (
 // URI and headers, in a single allocation.
 type exchange struct {
 	fast *fasthttp.RequestCtx
-	conn *conn
+	conn *Conn
 
 	request http.Request
 	url     url.URL
@@ -47,7 +47,7 @@ func newExchange() *exchange {
 }
 
 // blank resets the exchange to an empty GET request. This is enough for responding to an unreadable request.
-func (x *exchange) blank(fast *fasthttp.RequestCtx, c *conn, base *http.Request) {
+func (x *exchange) blank(fast *fasthttp.RequestCtx, c *Conn, base *http.Request) {
 	clear(x.header)
 	clear(x.answer)
 	x.fast, x.conn, x.status = fast, c, 0
@@ -60,7 +60,7 @@ func (x *exchange) blank(fast *fasthttp.RequestCtx, c *conn, base *http.Request)
 }
 
 // begin initializes the exchange. It fails if the request target is invalid.
-func (x *exchange) begin(fast *fasthttp.RequestCtx, c *conn, base *http.Request, bodyTime time.Duration) error {
+func (x *exchange) begin(fast *fasthttp.RequestCtx, c *Conn, base *http.Request, bodyTime time.Duration) error {
 	x.blank(fast, c, base)
 	c.unread.Store(false)
 	h, r := &fast.Request.Header, &x.request
@@ -136,7 +136,7 @@ func (x *exchange) finish() {
 	for name, values := range x.answer {
 		switch {
 		case name == "Content-Length": // fasthttp computes it
-		case name == "Connection" && values[0] == closing[0]:
+		case name == "Connection" && values[0] == "close":
 			x.fast.SetConnectionClose()
 		default:
 			for _, v := range values {
@@ -169,7 +169,7 @@ func (x *exchange) Write(b []byte) (int, error) {
 // body is a streamed request body. Most of it may not have arrived yet.
 type body struct {
 	stream io.Reader
-	conn   *conn
+	conn   *Conn
 	time   time.Duration // timeout for reading the body; the first Read starts it and sets this field to 0
 	ended  bool
 }
@@ -221,4 +221,12 @@ func canonical(name []byte) string {
 	default:
 		return string(name)
 	}
+}
+
+// ConnOf returns the connection of a request to a [Server], or nil for a request to another server.
+func ConnOf(w http.ResponseWriter) *Conn {
+	if x, ok := w.(*exchange); ok {
+		return x.conn
+	}
+	return nil
 }

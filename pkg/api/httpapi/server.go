@@ -78,7 +78,7 @@ func (c ServerConfig) withinFileLimit(log *slog.Logger) (ServerConfig, error) {
 }
 
 // Server serves the API with fasthttp, which has a third of the per-request overhead of net/http. The drawback is that
-// a request's context is not cancelled when the client disconnects; see [call.watchClient].
+// a request's context is not cancelled when the client disconnects; see [ConnOf].
 type Server struct {
 	fast    fasthttp.Server
 	handler http.Handler
@@ -166,7 +166,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // serve passes a fasthttp request to the net/http handler.
 func (s *Server) serve(fast *fasthttp.RequestCtx) {
 	x, _ := s.exchanges.Get().(*exchange)
-	c, _ := fast.Conn().(*conn)
+	c, _ := fast.Conn().(*Conn)
 	defer func() {
 		if p := recover(); p != nil {
 			s.abort(c, p)
@@ -187,9 +187,9 @@ func (s *Server) serve(fast *fasthttp.RequestCtx) {
 
 // abort closes the connection after a handler panics, so that the client does
 // not wait for a response.
-func (s *Server) abort(c *conn, p any) {
+func (s *Server) abort(c *Conn, p any) {
 	if err, ok := p.(error); !ok || !errors.Is(err, http.ErrAbortHandler) {
-		s.log.Error("handler panicked", "error", fmt.Sprint(p), "stack", stack())
+		s.log.Error("handler panicked", "error", fmt.Sprint(p), "stack", Stack())
 	}
 	_ = c.Close() // no response will be sent, so the error does not matter
 }
@@ -202,7 +202,7 @@ type Refuser interface {
 // refuse responds to an unreadable request. Like net/http, it sends nothing if
 // the headers time out, since the peer may not speak HTTP.
 func (s *Server) refuse(fast *fasthttp.RequestCtx, err error) {
-	c, _ := fast.Conn().(*conn)
+	c, _ := fast.Conn().(*Conn)
 	var small *fasthttp.ErrSmallBuffer
 	var late net.Error
 	status := http.StatusBadRequest
@@ -226,7 +226,7 @@ func (s *Server) refuse(fast *fasthttp.RequestCtx, err error) {
 }
 
 func (s *Server) answerRefusal(x *exchange, status int) {
-	x.answer["Connection"] = closing
+	x.answer.Set("Connection", "close")
 	if h, ok := s.handler.(Refuser); ok {
 		h.Refuse(x, &x.request, status)
 		return

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -90,14 +91,6 @@ func TestServer_RefusesBoundsThatAreNone(t *testing.T) {
 	}
 }
 
-func TestConnsWithin_LeavesFilesForTheStore(t *testing.T) {
-	require.Equal(t, 20_000, connsWithin(20_000, 1<<20))
-	require.Equal(t, 20_000, connsWithin(20_000, 20_256))
-	require.Equal(t, 19_744, connsWithin(20_000, 20_000))
-	require.Equal(t, 128, connsWithin(20_000, 256))
-	require.Equal(t, 3, connsWithin(3, 1024))
-}
-
 func TestServer_ClosesConnectionsBeyondTheCapAtOnce(t *testing.T) {
 	_, addr := serving(t, newFixture(t).api, func(c *ServerConfig) { c.MaxConns = 2 })
 	alive := func(c net.Conn) bool {
@@ -123,9 +116,9 @@ func TestServer_ClosesConnectionsBeyondTheCapAtOnce(t *testing.T) {
 
 func TestServer_SlowClientsAreClosedAndOthersServed(t *testing.T) {
 	f := newFixture(t)
-	files, err := openFiles()
-	require.NoError(t, err)
-	slow := connsWithin(10_000, files/2) // this process holds both ends
+	var files syscall.Rlimit
+	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
+	slow := int(min(10_000, files.Cur/2-256)) // this process holds both ends, and needs other files
 	if testing.Short() {
 		slow = 300
 	}

@@ -193,7 +193,7 @@ func (c *call) watch(body params, accepted func(), serve func(context.Context, *
 
 	// If the connection fails before the hijack, the server never runs the callback below. This timer then ends the stream.
 	abandoned := time.AfterFunc(time.Minute, w.end)
-	err = takeOver(c.w, func(conn net.Conn) {
+	err = TakeOver(c.w, func(conn net.Conn) {
 		abandoned.Stop()
 		defer w.end()
 		context.AfterFunc(ctx, func() { _ = conn.Close() }) // unblocks any read or write
@@ -205,33 +205,6 @@ func (c *call) watch(body params, accepted func(), serve func(context.Context, *
 		w.end()
 	}
 	return err
-}
-
-// sendBuffer is the size of a stream's socket send buffer, in bytes. It limits the kernel memory that a
-// slow client can hold.
-const sendBuffer = 64 << 10
-
-// takeOver runs serve with the request's connection, in another goroutine.
-func takeOver(w http.ResponseWriter, serve func(net.Conn)) error {
-	bounded := func(c net.Conn) {
-		if tcp, ok := c.(*net.TCPConn); ok {
-			_ = tcp.SetWriteBuffer(sendBuffer) // if this fails, a slow client is still detected, but later
-		}
-	}
-	if x, ok := w.(*exchange); ok {
-		own := x.conn
-		bounded(own.Conn)
-		x.fast.HijackSetNoResponse(true)
-		x.fast.Hijack(func(net.Conn) { serve(own) })
-		return nil
-	}
-	own, _, err := http.NewResponseController(w).Hijack()
-	if err != nil {
-		return fmt.Errorf("take over the connection: %w", err)
-	}
-	bounded(own)
-	go serve(own)
-	return nil
 }
 
 // wire adapts a hijacked connection to [http.ResponseWriter].
