@@ -7,13 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/store/redis"
-	"likectl/pkg/store/redis/standin"
+	"likectl/pkg/store/redis/substitute"
 	"likectl/testcontainers/support/configtest"
 )
 
 func TestNoCountIsKeptAcrossAnotherTiersWrites(t *testing.T) {
 	t.Parallel()
-	server, err := standin.Start(t.Context())
+	server, err := substitute.Start(t.Context())
 	require.NoError(t, err)
 	defer server.Close()
 	cfg := configtest.Redis(server.Addr())

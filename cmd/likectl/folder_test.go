@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/spool"
-	"likectl/pkg/store/kafka/standin"
+	"likectl/pkg/store/kafka/substitute"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/logtest"
 	"likectl/testcontainers/support/longtest"
@@ -233,7 +233,7 @@ func (s *service) requireNoDeadLetter() {
 	home, _ := filepath.Glob(data + "/kafka")
 	others, _ := filepath.Glob(data + "/regions/*/kafka")
 	for _, log := range slices.Concat(home, others) {
-		broker, err := standin.Start(s.t.Context(), log)
+		broker, err := substitute.Start(s.t.Context(), log)
 		require.NoError(s.t, err)
 		dead := config.Default().Kafka
 		dead.Addrs, dead.Topic, dead.Timeout = []string{broker.Addr()}, dead.DeadLetterTopic, time.Minute

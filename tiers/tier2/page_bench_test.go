@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
-	"likectl/pkg/store/redis/standin"
+	"likectl/pkg/store/redis/substitute"
 	"likectl/testcontainers/support/configtest"
 	"likectl/tiers"
 	"likectl/tiers/tier2"
@@ -66,7 +66,7 @@ func apiOver(b *testing.B, s likes.Service) *httpapi.API {
 // BenchmarkPage measures reading one count and a page of 50 through the API, from the in-process cache and from a
 // Redis substitute.
 func BenchmarkPage(b *testing.B) {
-	server, err := standin.Start(b.Context())
+	server, err := substitute.Start(b.Context())
 	require.NoError(b, err)
 	defer server.Close()
 	cells, err := redis.Open(b.Context(), configtest.Redis(server.Addr()))

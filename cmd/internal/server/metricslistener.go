@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/httpserver"
 )
 
 // openMetricsListener serves metrics and health checks to other machines. It asks for no token, so no route here may
@@ -19,7 +19,7 @@ func (s *Server) openMetricsListener(ctx context.Context) error {
 	mux.HandleFunc("GET /healthz", health)
 	mux.HandleFunc("GET /readyz", health)
 	mux.Handle("GET /metrics", s.metrics.Handler())
-	server, err := httpapi.NewAdminServer(mux, s.httpLimits(adminConnections), s.log)
+	server, err := httpserver.NewAdminServer(mux, s.httpLimits(adminConnections), s.log)
 	if err != nil {
 		return err
 	}

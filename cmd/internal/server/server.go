@@ -22,7 +22,7 @@ import (
 	"likectl/pkg/access/abuse"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/api/adminapi"
-	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/httpserver"
 	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/lifecycle"
@@ -50,7 +50,7 @@ type Server struct {
 	api     net.Listener
 	admin   net.Listener
 	// apiServer is nil without the api role.
-	apiServer *httpapi.Server
+	apiServer *httpserver.Server
 
 	opened  lifecycle.Stack
 	failed  chan error // receives the error of a listener that fails, or of watchRules
@@ -69,7 +69,7 @@ func (s *Server) openListeners(ctx context.Context) error {
 	s.watchSpools(ctx)
 	metrics.Modes(func() breaker.Status { return s.host.Serving().Monitor.Status() })
 	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.assembly().Config.Tier) })
-	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.httpLimits(adminConnections), log)
+	adminServer, err := httpserver.NewAdminServer(s.adminListener(ctx), s.httpLimits(adminConnections), log)
 	if err == nil {
 		s.admin, err = s.listen(ctx, "admin listener", cfg.AdminListen, adminServer)
 	}
@@ -79,7 +79,7 @@ func (s *Server) openListeners(ctx context.Context) error {
 	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(s.host.Serving().API.Waiting()) })
 	metrics.Gauge("likectl_live_streams", "Open streams of live counts.", func() float64 { n, _ := s.host.Serving().API.Watching(); return float64(n) })
 	metrics.Gauge("likectl_live_items", "Items that streams of live counts watch.", func() float64 { _, n := s.host.Serving().API.Watching(); return float64(n) })
-	s.apiServer, err = httpapi.NewServer(&s.host, s.httpLimits(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // requests must outlive the startup context; Shutdown ends them
+	s.apiServer, err = httpserver.NewServer(&s.host, s.httpLimits(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // requests must outlive the startup context; Shutdown ends them
 	if err == nil {
 		s.api, err = s.listen(ctx, "API listener", cfg.Listen, s.apiServer)
 	}
@@ -135,9 +135,9 @@ func adminIndex(w http.ResponseWriter, _ *http.Request) {
 const adminConnections = 64
 
 // httpLimits returns the timeouts and size limits for an HTTP server.
-func (s *Server) httpLimits(maxConns int) httpapi.ServerConfig {
+func (s *Server) httpLimits(maxConns int) httpserver.ServerConfig {
 	c := s.cfg.HTTP
-	return httpapi.ServerConfig{
+	return httpserver.ServerConfig{
 		ReadHeaderTimeout: c.ReadHeaderTimeout, ReadTimeout: c.ReadTimeout, WriteTimeout: c.WriteTimeout,
 		IdleTimeout: c.IdleTimeout, MaxHeader: c.MaxHeader, MaxConns: maxConns,
 	}

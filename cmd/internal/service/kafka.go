@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/kafka/mirror"
-	kafkastandin "likectl/pkg/store/kafka/standin"
+	"likectl/pkg/store/kafka/substitute"
 	"likectl/pkg/store/postgres"
 )
 
@@ -33,7 +33,7 @@ func (a *Assembly) logConfig(ctx context.Context) (kafka.Config, error) {
 	a.local.logMu.Lock()
 	defer a.local.logMu.Unlock()
 	if a.local.kafka == "" {
-		broker, err := kafkastandin.Start(ctx, filepath.Join(a.Config.Data, logFolder))
+		broker, err := substitute.Start(ctx, filepath.Join(a.Config.Data, logFolder))
 		if err != nil {
 			return c, err
 		}
@@ -143,7 +143,7 @@ func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, e
 	c.Addrs = []string{l.kafka}
 	c.Topic = topic
 	if l.kafka == "" {
-		broker, err := kafkastandin.Start(ctx, dir)
+		broker, err := substitute.Start(ctx, dir)
 		if err != nil {
 			return nil, err
 		}

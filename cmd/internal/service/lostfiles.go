@@ -8,7 +8,7 @@ import (
 	"likectl/migrate/tiermove"
 	"likectl/pkg/config"
 	"likectl/pkg/store/datadir"
-	kafkastandin "likectl/pkg/store/kafka/standin"
+	"likectl/pkg/store/kafka/substitute"
 	"likectl/pkg/store/sqlite"
 )
 
@@ -81,5 +81,5 @@ func LostFiles(ctx context.Context, cfg config.Config) error {
 	if !needsOwnFile(cfg) {
 		return nil
 	}
-	return cmp.Or(sqlite.CheckFolder(ctx, cfg.Data), kafkastandin.Check(filepath.Join(cfg.Data, logFolder)))
+	return cmp.Or(sqlite.CheckFolder(ctx, cfg.Data), substitute.Check(filepath.Join(cfg.Data, logFolder)))
 }

@@ -6,7 +6,7 @@ import (
 
 	"likectl/cmd/internal/service/backends"
 	"likectl/pkg/config"
-	"likectl/pkg/store/redis/standin"
+	"likectl/pkg/store/redis/substitute"
 )
 
 // substituteTimeout replaces the default timeout for the substitute, which is never down but shares a busy machine's cores.
@@ -43,7 +43,7 @@ func (l *local) startRedis(ctx context.Context) error {
 	if l.redis != "" {
 		return nil
 	}
-	server, err := standin.Start(ctx)
+	server, err := substitute.Start(ctx)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/ratelimit"
+	"likectl/pkg/api/httpserver"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -288,7 +289,7 @@ func (c *call) recovered(ctx context.Context, p any) {
 	if err, ok := p.(error); ok && errors.Is(err, http.ErrAbortHandler) {
 		panic(p)
 	}
-	c.answer(ctx, fmt.Errorf("%w: %v\n%s", errPanic, p, Stack()))
+	c.answer(ctx, fmt.Errorf("%w: %v\n%s", errPanic, p, httpserver.Stack()))
 }
 
 // log records error details that are hidden from the client. It logs every internal error. Warnings are limited to

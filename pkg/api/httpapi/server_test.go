@@ -18,22 +18,23 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
+	"likectl/pkg/api/httpserver"
 	"likectl/pkg/likes"
 )
 
-func serverLimits() ServerConfig {
-	return ServerConfig{
+func serverLimits() httpserver.ServerConfig {
+	return httpserver.ServerConfig{
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 30 * time.Second,
 		IdleTimeout: time.Minute, MaxHeader: 16 << 10, MaxConns: 20_000,
 	}
 }
 
 // serving runs a server on a local port until the test ends.
-func serving(tb testing.TB, h http.Handler, change func(*ServerConfig)) (*Server, string) {
+func serving(tb testing.TB, h http.Handler, change func(*httpserver.ServerConfig)) (*httpserver.Server, string) {
 	tb.Helper()
 	cfg := serverLimits()
 	change(&cfg)
-	s, err := NewServer(h, cfg, slog.New(slog.DiscardHandler))
+	s, err := httpserver.NewServer(h, cfg, slog.New(slog.DiscardHandler))
 	require.NoError(tb, err)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(tb, err)
@@ -75,24 +76,24 @@ func closedBy(tb testing.TB, c net.Conn) string {
 }
 
 func TestServer_RefusesBoundsThatAreNone(t *testing.T) {
-	for name, change := range map[string]func(*ServerConfig){
-		"read header timeout": func(c *ServerConfig) { c.ReadHeaderTimeout = 0 },
-		"read timeout":        func(c *ServerConfig) { c.ReadTimeout = -1 },
-		"write timeout":       func(c *ServerConfig) { c.WriteTimeout = c.ReadTimeout },
-		"idle timeout":        func(c *ServerConfig) { c.IdleTimeout = 0 },
-		"max header":          func(c *ServerConfig) { c.MaxHeader = 0 },
-		"max connections":     func(c *ServerConfig) { c.MaxConns = 0 },
+	for name, change := range map[string]func(*httpserver.ServerConfig){
+		"read header timeout": func(c *httpserver.ServerConfig) { c.ReadHeaderTimeout = 0 },
+		"read timeout":        func(c *httpserver.ServerConfig) { c.ReadTimeout = -1 },
+		"write timeout":       func(c *httpserver.ServerConfig) { c.WriteTimeout = c.ReadTimeout },
+		"idle timeout":        func(c *httpserver.ServerConfig) { c.IdleTimeout = 0 },
+		"max header":          func(c *httpserver.ServerConfig) { c.MaxHeader = 0 },
+		"max connections":     func(c *httpserver.ServerConfig) { c.MaxConns = 0 },
 	} {
 		cfg := serverLimits()
 		change(&cfg)
-		_, err := NewServer(http.NotFoundHandler(), cfg, slog.New(slog.DiscardHandler))
+		_, err := httpserver.NewServer(http.NotFoundHandler(), cfg, slog.New(slog.DiscardHandler))
 		require.ErrorIs(t, err, likes.ErrInvalid)
 		require.ErrorContains(t, err, name)
 	}
 }
 
 func TestServer_ClosesConnectionsBeyondTheCapAtOnce(t *testing.T) {
-	_, addr := serving(t, newFixture(t).api, func(c *ServerConfig) { c.MaxConns = 2 })
+	_, addr := serving(t, newFixture(t).api, func(c *httpserver.ServerConfig) { c.MaxConns = 2 })
 	alive := func(c net.Conn) bool {
 		_, err := io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
 		if err != nil {
@@ -122,7 +123,7 @@ func TestServer_SlowClientsAreClosedAndOthersServed(t *testing.T) {
 	if testing.Short() {
 		slow = 300
 	}
-	_, addr := serving(t, f.api, func(c *ServerConfig) {
+	_, addr := serving(t, f.api, func(c *httpserver.ServerConfig) {
 		c.ReadHeaderTimeout, c.ReadTimeout, c.MaxConns = 3*time.Second, 4*time.Second, slow+100
 	})
 	t.Logf("%d slow clients", slow)
@@ -164,7 +165,7 @@ func TestServer_SlowClientsAreClosedAndOthersServed(t *testing.T) {
 }
 
 func TestServer_HeadersHaveAShorterTimeThanBodies(t *testing.T) {
-	_, addr := serving(t, newFixture(t).api, func(c *ServerConfig) {
+	_, addr := serving(t, newFixture(t).api, func(c *httpserver.ServerConfig) {
 		c.ReadHeaderTimeout, c.ReadTimeout, c.WriteTimeout = 50*time.Millisecond, time.Minute, 2*time.Minute
 	})
 	c := dial(t, addr)
@@ -176,7 +177,7 @@ func TestServer_HeadersHaveAShorterTimeThanBodies(t *testing.T) {
 
 func TestServer_LargeBodiesAreRefusedAndTheConnectionClosed(t *testing.T) {
 	f := newFixture(t)
-	_, addr := serving(t, f.api, func(*ServerConfig) {})
+	_, addr := serving(t, f.api, func(*httpserver.ServerConfig) {})
 	for name, framing := range map[string]string{
 		"announced": fmt.Sprintf("Content-Length: %d\r\n\r\n", 50<<20),
 		"chunked":   "Transfer-Encoding: chunked\r\n\r\n",
@@ -211,7 +212,7 @@ func TestServer_LargeBodiesAreRefusedAndTheConnectionClosed(t *testing.T) {
 }
 
 func TestServer_HugeHeadersAreA4xx(t *testing.T) {
-	_, addr := serving(t, newFixture(t).api, func(*ServerConfig) {})
+	_, addr := serving(t, newFixture(t).api, func(*httpserver.ServerConfig) {})
 	c := dial(t, addr)
 	_, err := io.WriteString(c, "GET /v1/counts?item_type=post&item_ids="+strings.Repeat("1,", 20_000)+"1 HTTP/1.1\r\nHost: x\r\n\r\n")
 	require.NoError(t, err)
@@ -225,7 +226,7 @@ func TestServer_ShutdownLetsRequestsInFlightFinish(t *testing.T) {
 		<-release
 		_, _ = io.WriteString(w, "done")
 	})
-	s, addr := serving(t, h, func(*ServerConfig) {})
+	s, addr := serving(t, h, func(*httpserver.ServerConfig) {})
 	got := make(chan string, 1)
 	client := httpClient(t)
 	go func() {
@@ -265,7 +266,7 @@ func TestServer_ShutdownCutsOffWhatOutlastsItsContext(t *testing.T) {
 		<-r.Context().Done()
 		close(release)
 	})
-	s, addr := serving(t, h, func(*ServerConfig) {})
+	s, addr := serving(t, h, func(*httpserver.ServerConfig) {})
 	failed := make(chan error, 1)
 	client := httpClient(t)
 	go func() {
@@ -285,7 +286,7 @@ func TestServer_ShutdownCutsOffWhatOutlastsItsContext(t *testing.T) {
 
 func TestServer_KeepsServingUnderManyConnections(t *testing.T) {
 	f := newFixture(t, func(c *Config) { c.Service = as[*asked](t, c.Service).Service })
-	_, addr := serving(t, f.api, func(*ServerConfig) {})
+	_, addr := serving(t, f.api, func(*httpserver.ServerConfig) {})
 	var wg sync.WaitGroup
 	var good atomic.Int64
 	const users = 200

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
+	"likectl/pkg/api/httpserver"
 )
 
 // talk sends bytes on a new connection and returns the responses. It stops when the server closes the connection, or
@@ -58,7 +59,7 @@ func statuses(answers []answer) string {
 // connection (RFC 9112, 6.3 and 11.2).
 func TestServer_FramesRequestsAsOthersDo(t *testing.T) {
 	f := newFixture(t)
-	_, addr := serving(t, f.api, func(*ServerConfig) {})
+	_, addr := serving(t, f.api, func(*httpserver.ServerConfig) {})
 	head := "POST /v1/like HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + f.token(1, auth.User) + "\r\n"
 	like := func(framing, body string) string { return head + framing + "\r\n" + body }
 	length := fmt.Sprintf("Content-Length: %d\r\n", len(goodLike))
@@ -100,7 +101,7 @@ func TestServer_FramesRequestsAsOthersDo(t *testing.T) {
 
 func TestServer_RefusalsAreProblems(t *testing.T) {
 	f := newFixture(t)
-	_, addr := serving(t, f.api, func(c *ServerConfig) {
+	_, addr := serving(t, f.api, func(c *httpserver.ServerConfig) {
 		c.ReadHeaderTimeout, c.ReadTimeout = 500*time.Millisecond, 500*time.Millisecond
 	})
 	head := "POST /v1/like HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + f.token(1, auth.User) + "\r\nContent-Length: 34\r\n\r\n"
@@ -133,7 +134,7 @@ func TestServer_RefusalsAreProblems(t *testing.T) {
 
 func TestServer_ABodyMayTakeLongerThanHeaders(t *testing.T) {
 	f := newFixture(t)
-	_, addr := serving(t, f.api, func(c *ServerConfig) { c.ReadHeaderTimeout = 250 * time.Millisecond })
+	_, addr := serving(t, f.api, func(c *httpserver.ServerConfig) { c.ReadHeaderTimeout = 250 * time.Millisecond })
 	c := dial(t, addr)
 	_, err := fmt.Fprintf(c, "POST /v1/like HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n%s",
 		f.token(1, auth.User), len(goodLike), goodLike[:1])
@@ -153,7 +154,7 @@ func TestServer_ABodyMayTakeLongerThanHeaders(t *testing.T) {
 func TestServer_HeadAnd304HaveNoBody(t *testing.T) {
 	f := newFixture(t)
 	f.like("POST", 1, "1")
-	_, addr := serving(t, f.api, func(*ServerConfig) {})
+	_, addr := serving(t, f.api, func(*httpserver.ServerConfig) {})
 	client := httpClient(t)
 	for _, c := range []struct {
 		method, tag string
@@ -185,7 +186,7 @@ func TestServer_HeadAnd304HaveNoBody(t *testing.T) {
 
 func TestServer_ExpectIsAnsweredBeforeTheBody(t *testing.T) {
 	f := newFixture(t)
-	_, addr := serving(t, f.api, func(*ServerConfig) {})
+	_, addr := serving(t, f.api, func(*httpserver.ServerConfig) {})
 	c := dial(t, addr)
 	_, err := fmt.Fprintf(c, "POST /v1/like HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nExpect: 100-continue\r\nContent-Length: %d\r\n\r\n",
 		f.token(1, auth.User), len(goodLike))
@@ -214,7 +215,7 @@ func TestServer_HandlersKeepWhatTheyWereGiven(t *testing.T) {
 	_, addr := serving(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		all = append(all, kept{r.URL.Path, r.URL.RawQuery, r.Host, r.RemoteAddr, r.Method, r.Header["X-List"]})
 		w.WriteHeader(http.StatusNoContent)
-	}), func(*ServerConfig) {})
+	}), func(*httpserver.ServerConfig) {})
 	c := dial(t, addr)
 	r := bufio.NewReader(c)
 	for i := range 3 {
@@ -240,14 +241,14 @@ func TestServer_APanicEndsTheConnectionAndNothingElse(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		}
 		panic("a defect")
-	}), func(*ServerConfig) {})
+	}), func(*httpserver.ServerConfig) {})
 	for _, path := range []string{"/abort", "/defect", "/abort"} {
 		require.Empty(t, talk(t, addr, "GET "+path+" HTTP/1.1\r\nHost: x\r\n\r\n", 1))
 	}
 }
 
 func TestServer_StopsBeforeItServes(t *testing.T) {
-	s, err := NewServer(http.NotFoundHandler(), serverLimits(), newFixture(t).api.cfg.Logger)
+	s, err := httpserver.NewServer(http.NotFoundHandler(), serverLimits(), newFixture(t).api.cfg.Logger)
 	require.NoError(t, err)
 	require.NoError(t, s.Shutdown(t.Context()))
 	l, err := net.Listen("tcp", "127.0.0.1:0")

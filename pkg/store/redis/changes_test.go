@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
-	"likectl/pkg/store/redis/standin"
+	"likectl/pkg/store/redis/substitute"
 	containers "likectl/testcontainers"
 )
 
@@ -85,7 +85,7 @@ func TestChanges_AreCompleteOrSaySo(t *testing.T) {
 		}
 	}
 	both(t, test)
-	embedded, err := standin.Start(t.Context())
+	embedded, err := substitute.Start(t.Context())
 	require.NoError(t, err)
 	defer embedded.Close()
 	t.Run("embedded", func(t *testing.T) { test(t, []string{embedded.Addr()}) })

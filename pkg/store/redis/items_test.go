@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
-	"likectl/pkg/store/redis/standin"
+	"likectl/pkg/store/redis/substitute"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/longtest"
 )
@@ -62,7 +62,7 @@ func TestItemHash_CountersAreIndependentCells(t *testing.T) {
 }
 
 func TestItemHash_AnotherEpochOrHistoryEmptiesTheItem(t *testing.T) {
-	embedded, err := standin.Start(t.Context())
+	embedded, err := substitute.Start(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(embedded.Close)
 	for _, addr := range []string{containers.SharedRedis(t).Addr(), embedded.Addr()} {

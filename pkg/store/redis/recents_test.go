@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/redis/standin"
+	"likectl/pkg/store/redis/substitute"
 	containers "likectl/testcontainers"
 )
 
@@ -17,7 +17,7 @@ import (
 func everywhere(t *testing.T, f func(t *testing.T, addrs []string)) {
 	both(t, f)
 	t.Run("stand-in", func(t *testing.T) {
-		server, err := standin.Start(t.Context())
+		server, err := substitute.Start(t.Context())
 		require.NoError(t, err)
 		defer server.Close()
 		f(t, []string{server.Addr()})

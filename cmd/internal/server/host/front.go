@@ -86,7 +86,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Refuse implements httpapi.Refuser.
+// Refuse implements httpserver.Refuser.
 func (f *front) Refuse(w http.ResponseWriter, r *http.Request, status int) {
 	f.serving.Load().API.Refuse(w, r, status)
 }

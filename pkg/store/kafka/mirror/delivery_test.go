@@ -11,12 +11,12 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/kafka/mirror"
-	"likectl/pkg/store/kafka/standin"
+	"likectl/pkg/store/kafka/substitute"
 )
 
 func TestDeliveryWaitsForTheLastOwnRecord(t *testing.T) {
 	ctx := t.Context()
-	broker, err := standin.Start(ctx, t.TempDir())
+	broker, err := substitute.Start(ctx, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
 	open := func(topic string) store.Log {

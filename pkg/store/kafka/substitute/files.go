@@ -1,4 +1,4 @@
-package standin
+package substitute
 
 import (
 	"encoding/json"

@@ -1,6 +1,6 @@
-// Package standin runs an in-process Kafka substitute for embedded mode. It is a single broker without replicas. Tier
+// Package substitute runs an in-process Kafka substitute for embedded mode. It is a single broker without replicas. Tier
 // tests use a real Kafka.
-package standin
+package substitute
 
 import (
 	"context"

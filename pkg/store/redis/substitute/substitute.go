@@ -1,6 +1,6 @@
-// Package standin runs an in-process Redis substitute for embedded mode. It persists nothing. Tier tests use a real
+// Package substitute runs an in-process Redis substitute for embedded mode. It persists nothing. Tier tests use a real
 // Redis.
-package standin
+package substitute
 
 import (
 	"context"

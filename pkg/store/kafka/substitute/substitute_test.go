@@ -1,4 +1,4 @@
-package standin_test
+package substitute_test
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/base/clock"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
-	"likectl/pkg/store/kafka/standin"
+	"likectl/pkg/store/kafka/substitute"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/configtest"
 )
@@ -33,9 +33,9 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-func start(tb testing.TB, dir string) *standin.Broker {
+func start(tb testing.TB, dir string) *substitute.Broker {
 	tb.Helper()
-	b, err := standin.Start(tb.Context(), dir)
+	b, err := substitute.Start(tb.Context(), dir)
 	require.NoError(tb, err)
 	return b
 }
@@ -111,7 +111,7 @@ func TestWhatIsKeptIsBounded(t *testing.T) {
 	defer b.Close()
 	l := open(t, b.Addr())
 	defer func() { require.NoError(t, l.Close()) }()
-	const size, n = 900 << 10, 2 * standin.KeepBytes / (900 << 10)
+	const size, n = 900 << 10, 2 * substitute.KeepBytes / (900 << 10)
 	for range n {
 		parts := []store.Part{{Partition: 0, Records: []store.Record{{Time: time.Now(), Key: []byte("k"), Value: make([]byte, size)}}}}
 		l.Append(t.Context(), parts)
@@ -121,7 +121,7 @@ func TestWhatIsKeptIsBounded(t *testing.T) {
 	bounds, err := l.Bounds(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, n, bounds[0].End)
-	require.InDelta(t, standin.KeepBytes, size*(bounds[0].End-bounds[0].First), 2*size)
+	require.InDelta(t, substitute.KeepBytes, size*(bounds[0].End-bounds[0].First), 2*size)
 	var disk int64
 	require.NoError(t, filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
@@ -133,7 +133,7 @@ func TestWhatIsKeptIsBounded(t *testing.T) {
 		}
 		return err
 	}))
-	require.Less(t, disk, int64(standin.KeepBytes+2*standin.SegmentBytes))
+	require.Less(t, disk, int64(substitute.KeepBytes+2*substitute.SegmentBytes))
 }
 
 // TestAKilledProcessLosesNothingThatItAcknowledged: another process appends, says what was
@@ -175,7 +175,7 @@ func child(dir string) {
 		}
 	}
 	ctx := context.Background()
-	b, err := standin.Start(ctx, dir)
+	b, err := substitute.Start(ctx, dir)
 	die(err)
 	l, err := kafka.Open(ctx, config(b.Addr()))
 	die(err)
@@ -236,7 +236,7 @@ func TestALogThatRunsOnceAWeekExpiresItsRecords(t *testing.T) {
 	dir := t.TempDir()
 	var earlier clock.Steady
 	for weeks := 3; weeks > 0; weeks-- {
-		_, err := earlier.At(t.Context(), standin.NoteFile(filepath.Join(dir, "clock")), "the log", time.Now().Add(-week*time.Duration(weeks)))
+		_, err := earlier.At(t.Context(), substitute.NoteFile(filepath.Join(dir, "clock")), "the log", time.Now().Add(-week*time.Duration(weeks)))
 		require.NoError(t, err)
 	}
 

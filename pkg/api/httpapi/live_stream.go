@@ -16,6 +16,7 @@ import (
 	"github.com/coder/websocket"
 
 	"likectl/pkg/access/auth"
+	"likectl/pkg/api/httpserver"
 	"likectl/pkg/likes"
 )
 
@@ -193,7 +194,7 @@ func (c *call) watch(body params, accepted func(), serve func(context.Context, *
 
 	// If the connection fails before the hijack, the server never runs the callback below. This timer then ends the stream.
 	abandoned := time.AfterFunc(time.Minute, w.end)
-	err = TakeOver(c.w, func(conn net.Conn) {
+	err = httpserver.TakeOver(c.w, func(conn net.Conn) {
 		abandoned.Stop()
 		defer w.end()
 		context.AfterFunc(ctx, func() { _ = conn.Close() }) // unblocks any read or write

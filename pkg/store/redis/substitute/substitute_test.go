@@ -1,4 +1,4 @@
-package standin_test
+package substitute_test
 
 import (
 	"testing"
@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
-	"likectl/pkg/store/redis/standin"
+	"likectl/pkg/store/redis/substitute"
 	"likectl/testcontainers/support/configtest"
 )
 
@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // TestItHoldsCells: the protocol of cells works over it, expiries included.
 func TestItHoldsCells(t *testing.T) {
-	server, err := standin.Start(t.Context())
+	server, err := substitute.Start(t.Context())
 	require.NoError(t, err)
 	defer server.Close()
 	c := configtest.Redis(server.Addr())
@@ -44,7 +44,7 @@ func TestItHoldsCells(t *testing.T) {
 }
 
 func TestItIsNoCluster(t *testing.T) {
-	s, err := standin.Start(t.Context())
+	s, err := substitute.Start(t.Context())
 	require.NoError(t, err)
 	defer s.Close()
 	client := driver.NewClient(&driver.Options{Addr: s.Addr(), ReadTimeout: time.Minute})

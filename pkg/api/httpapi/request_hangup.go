@@ -5,12 +5,13 @@ import (
 	"errors"
 	"time"
 
+	"likectl/pkg/api/httpserver"
 	"likectl/pkg/base/admission"
 )
 
 // sender is the client of a like or an unlike.
 type sender struct {
-	conn *Conn
+	conn *httpserver.Conn
 	// patience is how long after its arrival the write may still be ordered.
 	patience time.Duration
 }
@@ -31,7 +32,7 @@ func (c *call) failedByHangUp(err error) bool {
 	if !errors.Is(err, admission.ErrAbandoned) && !errors.Is(err, context.Canceled) {
 		return false
 	}
-	peer := ConnOf(c.w)
+	peer := httpserver.ConnOf(c.w)
 	if peer == nil {
 		return errors.Is(c.r.Context().Err(), context.Canceled)
 	}
@@ -42,7 +43,7 @@ func (c *call) failedByHangUp(err error) bool {
 // watchClient returns a context with which the service drops the request's writes once its client has gone. Under
 // net/http it returns ctx unchanged, because a disconnect cancels that context.
 func (c *call) watchClient(ctx context.Context) context.Context {
-	peer := ConnOf(c.w)
+	peer := httpserver.ConnOf(c.w)
 	if peer == nil {
 		return ctx
 	}
