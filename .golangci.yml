@@ -105,30 +105,7 @@ linters:
             - $gostd
             - github.com/google/uuid
             - likectl/pkg/likes
-        # Imports go one way: cmd -> migrate -> tiers -> pkg. testcontainers/tools/structure checks the groups within pkg.
-        pkg:
-          list-mode: lax
-          files:
-            - '${config-path}/pkg/**'
-            - '!${config-path}/pkg/likectl/{inprocess,conformancetest}/**' # they run tier 1; TestLinks limits their imports
-          deny:
-            - {pkg: likectl/tiers, desc: pkg never imports a tier}
-            - {pkg: likectl/migrate, desc: pkg never imports migrate}
-            - {pkg: likectl/cmd, desc: pkg never imports a command}
-            - {pkg: likectl/benchmarks, desc: pkg never imports benchmarks}
-        tiers:
-          list-mode: lax
-          files:
-            - '${config-path}/tiers/**'
-          deny:
-            - {pkg: likectl/cmd, desc: a tier never imports a command}
-            - {pkg: likectl/migrate, desc: a tier never imports migrate}
-        migrate:
-          list-mode: lax
-          files:
-            - '${config-path}/migrate/**'
-          deny:
-            - {pkg: likectl/cmd, desc: migrate never imports a command}
+        # testcontainers/tools/structure checks the order of the layers. These rules keep the tiers apart.
         tiers-shared:
           list-mode: lax
           files:
@@ -161,6 +138,7 @@ linters:
           list-mode: lax
           files:
             - '${config-path}/tiers/tier3/**'
+            - '!$test' # the simulations also run over tier 4's ledger
           deny:
             - {pkg: likectl/tiers/tier1, desc: what two tiers need moves down to pkg}
             - {pkg: likectl/tiers/tier2, desc: what two tiers need moves down to pkg}
@@ -238,8 +216,7 @@ linters:
             - '!$test'
             - '!${config-path}/pkg/store/postgres/**'
             - '!${config-path}/testcontainers/**'
-            - '!${config-path}/benchmarks/{baseline,oldstore,peers,tiers}/**'
-            - '!${config-path}/testcontainers/suites/tiertest/**'
+            - '!${config-path}/benchmarks/{harness,peers,tiers}/**'
             - '!${config-path}/pkg/likectl/likepgx/**' # it passes the caller's pool on
           deny:
             - {pkg: github.com/jackc/pgx, desc: only pkg/store/postgres knows this driver}
@@ -259,7 +236,7 @@ linters:
             - '!$test'
             - '!${config-path}/pkg/store/redis/**'
             - '!${config-path}/testcontainers/**'
-            - '!${config-path}/benchmarks/{baseline,peers,tiers}/**'
+            - '!${config-path}/benchmarks/{harness,peers,tiers}/**'
           deny:
             - {pkg: github.com/redis/go-redis, desc: only pkg/store/redis knows this driver}
             - {pkg: github.com/alicebob/miniredis, desc: only pkg/store/redis knows this driver}
@@ -318,7 +295,7 @@ linters:
             - '!$test'
             - '!${config-path}/**/*test/**'
             - '!${config-path}/testcontainers/**'
-            - '!${config-path}/benchmarks/{baseline,peers,tiers}/**' # they measure real servers, and start them
+            - '!${config-path}/benchmarks/{harness,peers,tiers}/**' # they measure real servers, and start them
           deny:
             - {pkg: testing, desc: test code only}
             - {pkg: github.com/stretchr/testify, desc: test code only}
@@ -340,10 +317,6 @@ linters:
       - path: (_test\.go|^testcontainers/.*\.go|test/[^/]+\.go)$
         linters: [usetesting, contextcheck]
         text: (context\.Background|pass the context parameter|Non-inherited new context)
-      # Released names keep their tests.
-      - path: (_test\.go|test/[^/]+\.go)$
-        linters: [staticcheck]
-        text: SA1019
       # main begins the program's context.
       - path: ^cmd/[^/]+/main\.go$
         linters: [forbidigo]

@@ -104,7 +104,7 @@ bench-costs: ## peak rates and CPU costs on a million items; 25 minutes
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZ_INPUTS (10000) inputs at a time, for at least FUZZ_SECONDS (0)
-	@grep -rHoE --include='*_test.go' 'func Fuzz\w+' cmd tiers pkg benchmarks $(wildcard migrate) | sed 's/func //' | sort -u | \
+	@grep -rHoE --include='*_test.go' 'func Fuzz\w+' cmd tiers migrate pkg benchmarks testcontainers | sed 's/func //' | sort -u | \
 	while IFS=: read -r file name; do \
 		echo "$$name ($${file%/*})"; end=$$((SECONDS + $(FUZZ_SECONDS))); \
 		until go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_INPUTS)x -fuzzminimizetime 100x "./$${file%/*}" || exit 1; [ $$SECONDS -ge $$end ]; do :; done || exit 1; \

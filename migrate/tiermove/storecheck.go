@@ -1,4 +1,3 @@
-// Package tiermove keeps the copy of a database from being led to its original.
 package tiermove
 
 import (
@@ -11,6 +10,8 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/store/postgres"
 )
+
+// This file keeps the copy of a database from being led to its original.
 
 // RequireSameDatabase fails if next, the configuration of a side, leads away from db, which is the first database of cfg.
 // It allows the moves that do change the database: between SQLite and Postgres, and out of a region.

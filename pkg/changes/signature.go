@@ -1,4 +1,3 @@
-// Package changes holds the signatures of the Standard Webhooks specification, for the sender and the receiver.
 package changes
 
 import (
@@ -8,6 +7,8 @@ import (
 	"errors"
 	"strings"
 )
+
+// This file holds the signatures of the Standard Webhooks specification, for the sender and the receiver.
 
 // WebhookKeys parses one or more secrets that are separated by white space.
 func WebhookKeys(secrets string) (keys [][]byte, err error) {

@@ -1,4 +1,3 @@
-// Package store measures the unapplied part of a log, and waits until a backlog is empty.
 package store
 
 import (

@@ -1,5 +1,3 @@
-// Package store describes batches of items, blocks and follows, and holds the rules for writing
-// them that all stores share.
 package store
 
 import (
@@ -10,6 +8,9 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 )
+
+// This file describes batches of items, blocks and follows, and holds the rules for writing
+// them that all stores share.
 
 // CatalogTable is the kind of rows in a batch.
 type CatalogTable string

@@ -1,4 +1,3 @@
-// Package store describes reads of all counters of some items, for stores that index their rows by item.
 package store
 
 import (
@@ -6,6 +5,8 @@ import (
 
 	"likectl/pkg/likes"
 )
+
+// This file describes reads of all counters of some items, for stores that index their rows by item.
 
 // PageQuery asks for the counts of some items, and for one user's edges to some items. Either list may be empty.
 type PageQuery struct {

@@ -1,11 +1,12 @@
-// Package store defines the global counter store of tier 5. Every region publishes its counts there,
-// so that other systems can read them in one place. The service itself never reads from this store.
 package store
 
 import (
 	"context"
 	"time"
 )
+
+// This file defines the global counter store of tier 5. Every region publishes its counts there,
+// so that other systems can read them in one place. The service itself never reads from this store.
 
 // RegionCount is a counter's absolute value in one region.
 type RegionCount struct {

@@ -1,10 +1,11 @@
-// Package store defines the interface through which instances coordinate a move between tiers.
 package store
 
 import (
 	"context"
 	"time"
 )
+
+// This file defines the interface through which instances coordinate a move between tiers.
 
 const (
 	// SilentAfter is the time without a heartbeat after which an instance is presumed dead.

@@ -1,8 +1,3 @@
-// Package store speeds up scans in key order over a store that keeps its rows in another order.
-//
-// Postgres keeps likes in the order of time, so in a store larger than memory a scan by key costs a disk read for each like.
-// A [EdgeScan] reads the table in sequence instead, has it sorted, and serves the same pages from the result. Its callers keep
-// their positions, checkpoints and pace. Whenever it cannot go on, the store's ordinary methods take over at the same key.
 package store
 
 import (
@@ -13,6 +8,12 @@ import (
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 )
+
+// This file speeds up scans in key order over a store that keeps its rows in another order.
+//
+// Postgres keeps likes in the order of time, so in a store larger than memory a scan by key costs a disk read for each like.
+// An [EdgeScan] reads the table in sequence instead, has it sorted, and serves the same pages from the result. Its callers keep
+// their positions, checkpoints and pace. Whenever it cannot go on, the store's ordinary methods take over at the same key.
 
 // EdgeScan serves one pass over a store. Its pages may be from a snapshot as old as its first call, but have no user who was
 // erased since. All calls should have the same context. It is not safe for concurrent use.

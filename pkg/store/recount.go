@@ -1,8 +1,3 @@
-// Package store describes the recount that follows a restart or failover of a database from tier 4 on.
-//
-// Every lost commit has applied records between the offsets that the database came back with and the log's end at that
-// time. So only the counters that those records name can be wrong. The state is stored beside the counters, and a second
-// failover rolls back both the progress and the repairs.
 package store
 
 import (
@@ -14,6 +9,12 @@ import (
 
 	"likectl/pkg/likes"
 )
+
+// This file describes the recount that follows a restart or failover of a database from tier 4 on.
+//
+// Every lost commit has applied records between the offsets that the database came back with and the log's end at that
+// time. So only the counters that those records name can be wrong. The state is stored beside the counters, and a second
+// failover rolls back both the progress and the repairs.
 
 // RecountRange is the part [From, To) of a log partition.
 type RecountRange struct {

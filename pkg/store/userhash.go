@@ -1,5 +1,3 @@
-// Package store computes the keyed hash by which erased users are recorded. Ids are easy to enumerate, so an
-// unkeyed hash would not hide them.
 package store
 
 import (
@@ -9,6 +7,9 @@ import (
 
 	"likectl/pkg/likes"
 )
+
+// This file computes the keyed hash by which erased users are recorded. Ids are easy to enumerate, so an
+// unkeyed hash would not hide them.
 
 // UserHashKey is a store's secret hash key. It must never change: the ids of erased users are deleted, so their hashes
 // cannot be recomputed.

@@ -53,6 +53,6 @@ race=(-race "$without_inlining" -gcflags=modernc.org/{sqlite/lib,libc,memory}='-
 # Simulations run in virtual time, and take six times as long under the race detector.
 simulations='^(TestSimulation|TestEveryRuleIsNeeded|TestSplitSimulation|TestSplitRulesAreNeeded)$'
 packages_with() { # PATTERN: the packages that have a test function of that name
-  grep -rlE --include='*_test.go' "^func $1\(" cmd tiers pkg benchmarks testcontainers $([ -d migrate ] && echo migrate) |
+  grep -rlE --include='*_test.go' "^func $1\(" cmd tiers migrate pkg benchmarks testcontainers |
     xargs -r dirname | sort -u | sed 's|^|./|'
 }

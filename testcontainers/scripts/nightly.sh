@@ -47,14 +47,16 @@ shard_jobs1() { long -run '^TestOldStoreJobs$/tier1' ./testcontainers/e2e/drillt
 shard_jobs2() { long -run '^TestOldStoreJobs$/tier2' ./testcontainers/e2e/drilltest; }
 shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
-shard_tiers() { long_files "$simulations|$growth|$cassandra" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
+shard_tiers() { long_files "$simulations|$growth|$cassandra" $(go list ./tiers/... | grep -v '/tier[15]$'); }
 shard_cassandra() { long -run "$cassandra" ./tiers/tier4 ./testcontainers/e2e/balancetest; }
 shard_regions() { long_files 'Flink|Datacenters|Failover|Growing' ./tiers/tier5 ./migrate/regionsync; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_failover() { long -run Failover ./tiers/tier5; }
 shard_growing() { long -run Growing ./tiers/tier5; }
 shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }
-shard_stores() { long_files '' ./pkg/store/... ./testcontainers/...; }
+# The backends, and the code that starts their servers. The shard `commands` has the rest of pkg.
+backends() { go list ./pkg/store/... | grep -vE '/(datadir|fold|logrecord|slots)$'; }
+shard_stores() { long_files '' $(backends) ./testcontainers/{,images,support/fleet,suites/storetest,e2e/{pods,released}}; }
 on_versions() { # POSTGRES REDIS
   local -x LIKECTL_TEST_POSTGRES=$1 LIKECTL_TEST_REDIS=$2 LIKECTL_TEST_POOL= RAPID_CHECKS=40 # a pool would mix the versions
   testcontainers/images/setup.sh "$@" || return
@@ -73,9 +75,12 @@ shard_versions() {
 shard_browsers() { make -s build && testcontainers/scripts/browser.sh install-all && LIKECTL_TEST_LONG=1 testcontainers/scripts/browser.sh test engines provider released; }
 shard_ids() { long -run TestTextIDsConform ./cmd/internal/server; }
 shard_walk() { long -parallel 3 -run '^TestWalk' ./cmd/likectl; }
-shard_commands() { long_files "TestTextIDsConform|^TestWalk|$crashes" $(go list ./cmd/... ./pkg/... | grep -v /pkg/store); }
-shard_growth() { long -run "$growth" ./tiers/tier4 ./tiers/internal/{splitledger,logtier}; }
-shard_migrate() { long -skip "$simulations|$interrupted|$backfills" ./migrate/{backup,e2etest}; }
+shard_commands() {
+  long_files "TestTextIDsConform|^TestWalk|$crashes" ./cmd/... ./testcontainers/{e2e/conformancetest,support/{bubbletest,memory}} \
+    $(go list ./pkg/... | grep -vxF "$(backends)" | grep -v /jobs/backup)
+}
+shard_growth() { long -run "$growth" ./tiers/tier{3,4}; }
+shard_migrate() { long -skip "$simulations|$interrupted|$backfills" ./pkg/jobs/backup ./testcontainers/e2e/migratetest; }
 shard_backfills() { long -run "$backfills" ./migrate ./testcontainers/e2e/migratetest; }
 shard_interrupted() { long -run "$interrupted" ./testcontainers/e2e/migratetest; }
 shard_million() {
@@ -85,7 +90,9 @@ shard_million() {
 shard_timing() { long -run 'Overload|DoesNotSlow|DoNotSlow|Unseen|PlantedDelay' ./tiers/tier1 ./testcontainers/suites/tiertest ./testcontainers/e2e/balancetest; }
 shard_benchmarks() { long_files 256MiB ./benchmarks/...; }
 shard_memory() { long -run 256MiB ./benchmarks/tiers; }
-shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontainers|balancetest|drilltest|tiertest)(/|$)'); }
+shard_shuffle() {
+  shuffled ./{cmd,docs,migrate,pkg,tiers}/... ./testcontainers/{support/{bubbletest,memory},suites/storetest,e2e/{app,conformance,hosting,migrate,trial}test}
+}
 shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=15; }
 shard_install() { testcontainers/scripts/install.sh; }
 shard_compose() { testcontainers/scripts/compose.sh; }

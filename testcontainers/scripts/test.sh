@@ -73,6 +73,7 @@ tests() { # NAME FLAG... PACKAGE...: go test, with a report of what fails
 # Under the race detector, tests on servers take several times as long. It sees the packages without servers whole, and of the
 # others the tests that contend; the nightly shard `shuffle` races more. Fleets run likectl in processes that it would not see.
 contending='Concurrent|DoNotDeadlock|ComeAndGo|^Test(Apply|Counts)_|^Test(LedgerSuite|WritersReaders|PromotingAndFolding|Conflicts)'
+contending+='|^Test(ALargeItemIsRepaired|ARecountDoesNotSpan|ListsSkipUnlikes|OnlyAWindowWith|AnEarlierHolders|AWindowWithoutEdges|TheFilterFollows|TwoTopicsTake)'
 imports=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | sort -r) || exit
 pick() { grep -E "$1" <<<"$2"; }
 omit() { grep -vxF "$1" <<<"$2"; }
@@ -86,19 +87,19 @@ tested=$(cut -d' ' -f1 <<<"$imports")
 fleets=$(pick '^likectl/testcontainers/e2e/balancetest$' "$tested")
 drills=$(pick '^likectl/testcontainers/e2e/drilltest$' "$tested")
 simulated=$(packages_with "${simulations//[$^]/}" | sed 's/^\./likectl/' | grep -xF "$tested")
-logged=$(pick '^likectl/tiers/(tier[345]|internal/logtier)$' "$tested")
+logged=$(pick '^likectl/tiers/tier[345]$' "$tested")
 stores=$(pick '^likectl/(tiers/tier[12]|pkg/store/(postgres|redis|kafka))$' "$tested")
 # Commands, file formats and test support have next to no concurrency of their own.
-units=$(pick '^likectl/(pkg|tiers|migrate)(/|$)' "$(grep -vE '[[ ]likectl/testcontainers[] ]' <<<"$imports" | cut -d' ' -f1)" |
-  grep -vE '/pkg/(config|export|deadletter)$')
-migrations=$(omit "$units" "$(pick '^likectl/migrate/' "$tested")")
-commands=$(pick '^likectl/cmd/' "$tested")
+units=$(pick '^likectl/(pkg|tiers|migrate|cmd/internal/service|testcontainers/(support|suites))(/|$)' "$(grep -vE '[[ ]likectl/testcontainers[] ]' <<<"$imports" | cut -d' ' -f1)" |
+  grep -vE '/(config|export|deadletter|fleet)$')
+migrations=$(omit "$units" "$(pick '^likectl/(migrate/|pkg/jobs/backup$|cmd/internal/service$|testcontainers/e2e/(migrate|trial)test$)' "$tested")")
+commands=$(omit "$(printf '%s\n' $units $migrations)" "$(pick '^likectl/cmd/' "$tested")")
 others=$(omit "$(printf '%s\n' $logged $stores $units $migrations $commands $fleets $drills)" "$tested")
 
 # The tests of `make test` that are in the packages of other parts, which skip them.
-conformance='^Test(Postgres)?Conformance$' conforming=$(pick '^likectl/tiers/(tier[124]|internal/logtier)$' "$tested")
+conformance='^Test(Postgres)?Conformance$' conforming=$(pick '^likectl/tiers/tier[1-4]$' "$tested")
 embedded='^Test(EmbeddedConformance|Scripts|AFolderMigratesWhole)$' embedding=$(pick '^likectl/(tiers/tier1|cmd/likectl)$' "$tested")
-allocations='_Allocates(Little|Nothing)$' allocating=$(pick '^likectl/pkg/(httpapi|version)$' "$tested")
+allocations='_Allocates(Little|Nothing)$' allocating=$(pick '^likectl/pkg/api/(httpapi|versiontoken)$' "$tested")
 migration='^TestSQLiteToPostgresAndBack$' migrating=$(pick '^likectl/testcontainers/e2e/migratetest$' "$tested")
 
 # Compiling beside the tests would take their processor time, so the first parts are compiled before they start, and the

@@ -131,7 +131,7 @@ func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error
 	}
 	var lease sharedcache.Leased
 	if s.cacheTrusted() {
-		lease = s.cache.Mark(ctx, &b)
+		lease = s.cache.TakeLeases(ctx, &b)
 	}
 
 	began := time.Now()

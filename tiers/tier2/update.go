@@ -146,7 +146,7 @@ func (s *Service) fillWritten(ctx context.Context, keys []store.CacheKey) {
 	slices.SortFunc(keys, likes.Edge.Compare)
 	b := sharedcache.Batch{Keys: slices.Compact(keys)}
 	b.Values = make([]store.CacheValue, len(b.Keys))
-	if lease := s.cache.Mark(ctx, &b); lease.Placed() && s.state(ctx, b.Keys, b.Values) == nil {
+	if lease := s.cache.TakeLeases(ctx, &b); lease.Placed() && s.state(ctx, b.Keys, b.Values) == nil {
 		s.cache.Put(ctx, lease, &b)
 	}
 }

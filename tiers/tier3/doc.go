@@ -1,6 +1,6 @@
-// Package tier3 is the engine of tiers 3 to 5. An operation is acknowledged
-// once it is in the log, and aggregators count in batches. The tiers differ in
-// their [Store].
+// Package tier3 puts a log in front of the databases. An operation is acknowledged once Kafka has it, and aggregators
+// apply edges, counts and offsets in one transaction per window. Tiers 4 and 5 run this package too, over another
+// [Store] that has an [EdgeStore].
 //
 // # Problem
 //

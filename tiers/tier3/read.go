@@ -169,7 +169,7 @@ func (s *Service) fill(ctx context.Context, database int, keys []store.Key, out 
 		b.Keys[i] = store.CacheKeyOf(k)
 		parts[i] = s.group(k.Item)
 	}
-	lease := s.cache.Mark(ctx, &b)
+	lease := s.cache.TakeLeases(ctx, &b)
 
 	before := make([]freshness, len(keys))
 	for i := range keys {

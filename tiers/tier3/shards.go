@@ -79,7 +79,7 @@ func (s *Service) fillShards(ctx context.Context, database int, filled *sharedca
 			b.Keys = s.shardKeys(b.Keys, k)
 		}
 	}
-	lease := s.cache.Mark(ctx, &b)
+	lease := s.cache.TakeLeases(ctx, &b)
 	if !lease.Placed() {
 		return
 	}

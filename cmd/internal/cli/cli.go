@@ -1,5 +1,5 @@
-// Package cli holds what every command shares: exit codes, usage errors and the
-// --output flag.
+// Package cli holds what every command shares: the flags that name a service, loading the configuration, the logger,
+// output and exit codes.
 package cli
 
 import (

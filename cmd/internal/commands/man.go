@@ -1,4 +1,3 @@
-// Package commands is the command `likectl man`, for packagers.
 package commands
 
 import (

@@ -1,4 +1,3 @@
-// Package commands puts the commands together.
 package commands
 
 import (

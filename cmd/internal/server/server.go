@@ -1,5 +1,4 @@
-// Package server wires the program together. It turns flags into a configuration, opens the installation, and
-// starts the server's handlers and listeners.
+// Package server runs a server: its start, listeners, handlers, metrics and background workers.
 package server
 
 import (

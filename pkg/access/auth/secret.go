@@ -1,4 +1,3 @@
-// Package auth reads the secret that signs tokens from the environment.
 package auth
 
 import (

@@ -1,6 +1,6 @@
-// Package httpapi serves a likes.Service over HTTP. The route table is in
-// api.go, and openapi.json describes each route. These rules hold for all
-// routes:
+// Package httpapi has the routes of the HTTP API over a likes.Service. The route table is in api.go, and openapi.json
+// describes each route. A file's name begins with its part: route_ for handlers, request_ for reading a request, write_
+// for the steps of a like, live_ for streams, and response_ for encoding. These rules hold for all routes:
 //
 //   - A request is fully validated before any store is called, and the error
 //     names the bad field. Unknown and duplicate members are refused.
@@ -16,5 +16,5 @@
 //     Personal responses are "private, no-store". A GET changes nothing.
 //   - A store failure is never reported as a count of 0 or as "not liked". It
 //     is a 503 that says whether the write may have been applied, or an error
-//     on the affected entries. errors.go maps errors to statuses.
+//     on the affected entries. response_errors.go maps errors to statuses.
 package httpapi

@@ -1,5 +1,3 @@
-// Package breaker tracks which nodes of a clustered backend are down, so that calls to them fail at once while the others
-// go on. Only health probes change that state, so no request waits to find out whether a node is back.
 package breaker
 
 import (
@@ -11,6 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 )
+
+// This file tracks which nodes of a clustered backend are down, so that calls to them fail at once while the others
+// go on. Only health probes change that state, so no request waits to find out whether a node is back.
 
 // verdictLasts ends the refusals if the probes stop.
 const verdictLasts = 5 * time.Second

@@ -1,5 +1,3 @@
-// Package breaker infers a store's health from real traffic, and sends small
-// probes when there is none.
 package breaker
 
 import (
@@ -10,6 +8,9 @@ import (
 
 	"likectl/pkg/likes"
 )
+
+// This file infers a store's health from real traffic, and sends small
+// probes when there is none.
 
 const (
 	// probeBackoff is how long probing pauses after a misleading probe: a transaction failed, a probe succeeded, and the

@@ -1,5 +1,3 @@
-// Package fileio reads files and streams with a size limit, so that untrusted
-// input cannot exhaust memory. It also decodes the text files that operators write.
 package fileio
 
 import (

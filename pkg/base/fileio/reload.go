@@ -1,4 +1,3 @@
-// Package fileio periodically reloads small files. An invalid version is logged, and the last good one stays in use.
 package fileio
 
 import (
@@ -11,6 +10,8 @@ import (
 
 	"likectl/pkg/likes"
 )
+
+// This file periodically reloads small files. An invalid version is logged, and the last good one stays in use.
 
 // ReloadConfig describes the file to reload. Only Read is optional.
 type ReloadConfig struct {

@@ -1,4 +1,3 @@
-// Package fileio decides whether a file's permissions are safe for a secret.
 package fileio
 
 import (

@@ -1,4 +1,3 @@
-// Package fileio builds the TLS configuration of a client from PEM files.
 package fileio
 
 import (

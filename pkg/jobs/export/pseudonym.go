@@ -1,13 +1,3 @@
-// Package export replaces user ids in exports for analysis.
-//
-// A pseudonym is the HMAC-SHA-256 (RFC 2104) of the id, keyed with a salt that only the exporter has. It is
-// truncated to 128 bits, so the chance of any collision among a billion users is about 10^-21. An unkeyed hash
-// would hide nothing, because ids are numbers and an attacker can hash all of them in minutes. Salts are rotated,
-// and exports with different salts have no pseudonyms in common.
-//
-// Data with pseudonyms is still personal data (GDPR, article 4(5) and recital 26). Anyone who has the salt can
-// identify every user. Even without the salt, knowing a few items that a user liked is enough to recognise that
-// user's pseudonym in any export.
 package export
 
 import (
@@ -21,6 +11,17 @@ import (
 
 	"likectl/pkg/likes"
 )
+
+// This file replaces user ids in exports for analysis.
+//
+// A pseudonym is the HMAC-SHA-256 (RFC 2104) of the id, keyed with a salt that only the exporter has. It is
+// truncated to 128 bits, so the chance of any collision among a billion users is about 10^-21. An unkeyed hash
+// would hide nothing, because ids are numbers and an attacker can hash all of them in minutes. Salts are rotated,
+// and exports with different salts have no pseudonyms in common.
+//
+// Data with pseudonyms is still personal data (GDPR, article 4(5) and recital 26). Anyone who has the salt can
+// identify every user. Even without the salt, knowing a few items that a user liked is enough to recognise that
+// user's pseudonym in any export.
 
 const (
 	// SaltSize is the length of a salt in bytes. The salt is the HMAC key.

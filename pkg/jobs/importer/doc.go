@@ -1,5 +1,5 @@
 // Package importer reads tables of likes or users. It applies the likes as replays: writes that keep their original
-// time.
+// time. The files read_*.go turn an input into rows, import_*.go write them, and compare_*.go check a store against them.
 //
 // One reader serves every input. It detects compression, encoding, format (delimited text, JSON or Parquet), separator
 // and header from the content, matches columns with fields, and rejects ambiguous input. docs/import.md lists

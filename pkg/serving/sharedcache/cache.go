@@ -1,12 +1,12 @@
 // Package sharedcache is an instance's client for the shared cache. It adds a circuit breaker
-// and manages leases on cache entries. The code calls an entry a cell, and a lease a mark.
+// and manages leases on cache entries.
 //
 // To fill an empty entry, the caller must take a lease on it before accessing the database. The lease lets the cache
 // reject a value that has become stale in the meantime; see [store.SharedCache] and tiers/tier2. The sequence is:
 //
-//	m := cache.Mark(ctx, &b) // lease b.Keys
-//	…                        // read or write the database into b.Values
-//	cache.Put(ctx, m, &b)    // fill, using only the confirmed leases
+//	m := cache.TakeLeases(ctx, &b) // lease b.Keys
+//	…                              // read or write the database into b.Values
+//	cache.Put(ctx, m, &b)          // fill, using only the confirmed leases
 //
 // A lease is used only if the cache has confirmed it. An unconfirmed request for a lease may still be in
 // transit, and arrive after the database access. Such a lease would miss any write in between, and the
@@ -114,9 +114,9 @@ type Leased struct {
 // Placed reports whether a lease was taken.
 func (m Leased) Placed() bool { return m.id != store.LeaseID{} }
 
-// Mark takes a new lease on the batch's keys. It does nothing while the cache
+// TakeLeases takes a new lease on the batch's keys. It does nothing while the cache
 // is down.
-func (c *Cache) Mark(ctx context.Context, b *Batch) Leased {
+func (c *Cache) TakeLeases(ctx context.Context, b *Batch) Leased {
 	if len(b.Keys) == 0 || !c.Up() {
 		return Leased{}
 	}

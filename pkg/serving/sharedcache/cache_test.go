@@ -150,7 +150,7 @@ func TestMarkAndPut_FillEmptyCellsAndOffersDoNot(t *testing.T) {
 	require.True(t, r.Offer(t.Context(), batch(1, 1, 2)))
 	require.Equal(t, []int64{0, 0}, r.holds(t, 1, 2))
 	b := batch(2, 1, 2)
-	m := r.Mark(t.Context(), b)
+	m := r.TakeLeases(t.Context(), b)
 	require.True(t, m.Placed())
 	require.True(t, r.Put(t.Context(), m, b))
 	require.Equal(t, []int64{2, 2}, r.holds(t, 1, 2))
@@ -165,7 +165,7 @@ func TestMarkAndPut_FillEmptyCellsAndOffersDoNot(t *testing.T) {
 
 	// Another instance's mark is not this one's.
 	other := sharedcache.New(r.redis.SharedCache, nil, nil)
-	require.True(t, other.Mark(t.Context(), batch(0, 9)).Placed())
+	require.True(t, other.TakeLeases(t.Context(), batch(0, 9)).Placed())
 	require.True(t, r.Put(t.Context(), m, batch(4, 9)))
 	require.Equal(t, []int64{0}, r.holds(t, 9))
 }
@@ -176,7 +176,7 @@ func TestPut_UsesNoMarkThatIsNotSure(t *testing.T) {
 	r := newRig(t)
 	r.redis.silent = func(k store.CacheKey) bool { return k.Item.ID == 2 }
 	b := batch(1, 1, 2, 3)
-	m := r.Mark(t.Context(), b)
+	m := r.TakeLeases(t.Context(), b)
 	r.redis.silent = nil
 	slices.Reverse(b.Keys) // in a different order from the leases, with one extra key
 	b.Add(key(4), value(1))
@@ -189,7 +189,7 @@ func TestAPartThatIsSilentIsNotTheWholeCache(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	b := batch(1, 1, 2)
-	require.True(t, r.Put(t.Context(), r.Mark(t.Context(), b), b))
+	require.True(t, r.Put(t.Context(), r.TakeLeases(t.Context(), b), b))
 	r.redis.silent = func(k store.CacheKey) bool { return k.Item.ID == 2 }
 	r.guard.ended = nil
 	got := r.Get(t.Context(), b.Keys)
@@ -221,7 +221,7 @@ func TestACacheThatIsAwayIsNotAsked(t *testing.T) {
 	r.guard.down = true
 	require.False(t, r.Up())
 	b := batch(1, 1, 2)
-	m := r.Mark(t.Context(), b)
+	m := r.TakeLeases(t.Context(), b)
 	require.False(t, m.Placed())
 	require.False(t, r.Put(t.Context(), m, b))
 	require.Len(t, b.Errs, 2)
@@ -237,5 +237,5 @@ func TestACacheThatIsAwayIsNotAsked(t *testing.T) {
 	r.guard.down = false
 	require.True(t, r.Put(t.Context(), m, batch(1)), "nothing is older than nothing")
 	require.Empty(t, r.Get(t.Context(), nil))
-	require.False(t, r.Mark(t.Context(), batch(1)).Placed())
+	require.False(t, r.TakeLeases(t.Context(), batch(1)).Placed())
 }

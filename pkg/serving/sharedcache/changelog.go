@@ -1,4 +1,3 @@
-// Package sharedcache is the tiers' client for the shared cache's log of changed counts; see [localcache.ChangeLog].
 package sharedcache
 
 import (
@@ -9,6 +8,8 @@ import (
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 )
+
+// This file is the tiers' client for the shared cache's log of changed counts; see [localcache.ChangeLog].
 
 // ChangeLog is the client. A nil ChangeLog announces nothing.
 type ChangeLog struct {

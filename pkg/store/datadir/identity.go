@@ -1,7 +1,3 @@
-// Package datadir tells stores apart, and records in a data folder which store and secret it has served.
-//
-// A store's identity is derived from its key for hashing users. Every store has had such a key from its creation, and
-// restores, migrations and new regions take it over. The key can never change, so a clone's new identity is a note.
 package datadir
 
 import (
@@ -10,6 +6,11 @@ import (
 
 	"likectl/pkg/store/sqlstore/tables"
 )
+
+// This file tells stores apart, and records in a data folder which store and secret it has served.
+//
+// A store's identity is derived from its key for hashing users. Every store has had such a key from its creation, and
+// restores, migrations and new regions take it over. The key can never change, so a clone's new identity is a note.
 
 // IdentityNote names the note with the identity that [RenewIdentity] has made. Whatever moves a store's key must move this note too.
 const IdentityNote = "identity"

@@ -1,5 +1,3 @@
-// Package fold restores the time of a repeated like that was accepted without reading its edge, as during an outage.
-// Such a like carries the time of the request, but repeating a like must not make it new.
 package fold
 
 import (
@@ -9,6 +7,9 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
+
+// This file restores the time of a repeated like that was accepted without reading its edge, as during an outage.
+// Such a like carries the time of the request, but repeating a like must not make it new.
 
 // RepeatTimes returns the stored time of each suspect edge that is liked already and stays liked throughout ops, which have
 // not been applied yet. It reorders suspects.

@@ -1,6 +1,3 @@
-// Package listing encodes pagination cursors. A cursor records which list it belongs to, such as the likers of one item.
-// Using it with another item, user or counter is an error. Cursors are not signed, because a forged cursor can only
-// select a position in a list that the caller is allowed to read anyway.
 package listing
 
 import (
@@ -10,6 +7,10 @@ import (
 
 	"likectl/pkg/likes"
 )
+
+// This file encodes pagination cursors. A cursor records which list it belongs to, such as the likers of one item.
+// Using it with another item, user or counter is an error. Cursors are not signed, because a forged cursor can only
+// select a position in a list that the caller is allowed to read anyway.
 
 // Cursor kinds. Never reuse a number for another format.
 const (

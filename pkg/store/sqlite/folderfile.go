@@ -1,5 +1,3 @@
-// Package sqlite checks a data folder's SQLite file before it is opened for writing. SQLite would otherwise make a new
-// file in place of a lost one, or move the folder's WAL into a file that it does not belong to.
 package sqlite
 
 import (
@@ -11,6 +9,9 @@ import (
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlstore/tables"
 )
+
+// This file checks a data folder's SQLite file before it is opened for writing. SQLite would otherwise make a new
+// file in place of a lost one, or move the folder's WAL into a file that it does not belong to.
 
 // CheckFolder fails if the file is missing, empty, unreadable as a database or another store's. It changes nothing.
 func CheckFolder(ctx context.Context, folder string) error {

@@ -1,5 +1,4 @@
-// Structure checks two rules that golangci-lint cannot: that imports follow the groups of docs/architecture.md, and that no
-// command reaches a driver's types. `make lint` runs it in the root of the clone.
+// Structure checks that imports go down the layers of the tree. `make lint` runs it in the root of the clone.
 package main
 
 import (
@@ -14,13 +13,10 @@ import (
 	"strings"
 )
 
-const architectureFile = "docs/architecture.md"
-
 func main() {
-	root := os.DirFS(".")
-	all, err := parse(root)
+	all, err := parse(os.DirFS("."))
 	if err == nil {
-		err = checkGroups(root, all)
+		err = checkLayers(all)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -32,17 +28,18 @@ func main() {
 type source struct {
 	*ast.File
 	folder string
+	isTest bool
 }
 
-// parse reads migrate, pkg and tiers, without tests and test support.
+// parse reads the Go files of the folders that have layers.
 func parse(root fs.FS) (all []source, err error) {
 	visit := func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && (strings.HasSuffix(name, "test") || entry.Name() == "testdata"):
+		case entry.IsDir() && entry.Name() == "testdata":
 			return fs.SkipDir
-		case path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go"):
+		case path.Ext(name) != ".go":
 			return nil
 		}
 		text, err := fs.ReadFile(root, name)
@@ -50,10 +47,10 @@ func parse(root fs.FS) (all []source, err error) {
 			return err
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
-		all = append(all, source{file, path.Dir(name)})
+		all = append(all, source{file, path.Dir(name), strings.HasSuffix(name, "_test.go")})
 		return err
 	}
-	for _, top := range []string{"migrate", "pkg", "tiers"} {
+	for _, top := range []string{"benchmarks", "cmd", "migrate", "pkg", "tiers"} {
 		err = errors.Join(err, fs.WalkDir(root, top, visit))
 	}
 	return all, err

@@ -1,5 +1,3 @@
-// Package usersets has the steps that tier 2 and the log tiers share when they read a user's own reactions: answering a page
-// from the user's cached set, and deciding whether an old state may stand in for a database that is down.
 package usersets
 
 import (
@@ -8,6 +6,9 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/localcache"
 )
+
+// This file has the steps that tier 2 and the log tiers share when they read a user's own reactions: answering a page
+// from the user's cached set, and deciding whether an old state may stand in for a database that is down.
 
 // OwnPage is one call of [likes.PageReader.PageHas]. Each edge is answered from the user's set, from the process's memory, or
 // by a fetch.

@@ -1,4 +1,3 @@
-// Package bench is the command `likectl bench`.
 package bench
 
 import (

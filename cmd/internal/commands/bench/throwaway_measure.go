@@ -1,7 +1,3 @@
-// Package bench measures a tier on a service that exists only for the measurement.
-//
-// The service is `likectl test-server` in a child process. In this process, it would share the scheduler and the garbage
-// collector with the load generator, and nothing would delete its data after a kill.
 package bench
 
 import (
@@ -22,6 +18,11 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 )
+
+// This file measures a tier on a service that exists only for the measurement.
+//
+// The service is `likectl test-server` in a child process. In this process, it would share the scheduler and the garbage
+// collector with the load generator, and nothing would delete its data after a kill.
 
 // measureThrowaway starts a service, searches for its capacity, and removes it. The budget includes the start. The run in progress
 // when it ends is completed.

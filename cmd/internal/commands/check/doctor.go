@@ -1,4 +1,3 @@
-// Package check is the command `likectl doctor`.
 package check
 
 import (

@@ -1,4 +1,3 @@
-// Package check is the command `likectl reconcile`.
 package check
 
 import (

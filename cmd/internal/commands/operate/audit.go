@@ -1,4 +1,3 @@
-// Package operate is the command `likectl audit`.
 package operate
 
 import (

@@ -1,4 +1,3 @@
-// Package operate is the command `likectl dlq`, which lists and replays log records that could not be applied.
 package operate
 
 import (

@@ -1,4 +1,3 @@
-// Package operate is the command `likectl hot`.
 package operate
 
 import (

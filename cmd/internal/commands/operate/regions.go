@@ -1,4 +1,3 @@
-// Package operate is the command `likectl regions`.
 package operate
 
 import (

@@ -1,5 +1,3 @@
-// Package operate is the command `likectl slots`. From tier 3 on, it shows which database holds each
-// slot, and moves slots between databases while the service runs.
 package operate
 
 import (

@@ -1,5 +1,3 @@
-// Package operate is the command `likectl spool`, which shows the operations that a server accepted during an outage and
-// has not applied yet.
 package operate
 
 import (

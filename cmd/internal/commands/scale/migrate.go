@@ -1,4 +1,3 @@
-// Package scale is the command `likectl migrate`.
 package scale
 
 import (

@@ -1,4 +1,3 @@
-// Package scale is the command `likectl tiers`.
 package scale
 
 import (

@@ -1,4 +1,3 @@
-// Package setup is the command `likectl config`.
 package setup
 
 import (

@@ -1,5 +1,3 @@
-// Package setup is the command `likectl schema`, which manages the tables of one store. To move data between
-// tiers, see `likectl migrate`.
 package setup
 
 import (

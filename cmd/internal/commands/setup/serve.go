@@ -1,4 +1,3 @@
-// Package setup is the command `likectl serve`.
 package setup
 
 import (

@@ -1,4 +1,3 @@
-// Package transfer is the command `likectl backup`.
 package transfer
 
 import (

@@ -1,4 +1,3 @@
-// Package transfer is the command `likectl changes`.
 package transfer
 
 import (

@@ -1,4 +1,3 @@
-// Package transfer is the command `likectl import`. The name "import" is reserved in Go.
 package transfer
 
 import (

@@ -1,5 +1,3 @@
-// Package users implements `likectl erase` and `likectl merge-users`. A merge is an erasure that gives the
-// erased user's likes to another user.
 package users
 
 import (

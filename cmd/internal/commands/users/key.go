@@ -1,4 +1,3 @@
-// Package users is the command `likectl key`.
 package users
 
 import (

@@ -1,4 +1,3 @@
-// Package users implements `likectl item` and `likectl user`.
 package users
 
 import (

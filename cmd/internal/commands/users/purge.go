@@ -1,4 +1,3 @@
-// Package users is the command `likectl purge`.
 package users
 
 import (

@@ -1,4 +1,3 @@
-// Package users is the command `likectl retract`.
 package users
 
 import (

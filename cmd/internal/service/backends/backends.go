@@ -1,4 +1,5 @@
-// Package backends connects to the servers that a configuration names.
+// Package backends connects to the servers that a configuration names, also those of other regions, and checks that
+// they belong to this store.
 package backends
 
 import (

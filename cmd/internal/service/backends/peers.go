@@ -1,4 +1,3 @@
-// Package backends reaches the other regions of a service. It connects to each store when that is first needed.
 package backends
 
 import (
@@ -15,6 +14,8 @@ import (
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
+
+// This file reaches the other regions of a service. It connects to each store when that is first needed.
 
 // Peers is the other regions, as one region sees them. Below tier 5 it is empty.
 type Peers struct {

@@ -1,4 +1,3 @@
-// Package backends relates a store to its Kafka topics: which store owns a topic, and which topics a database has left.
 package backends
 
 import (
@@ -16,6 +15,8 @@ import (
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/sqlstore/tables"
 )
+
+// This file relates a store to its Kafka topics: which store owns a topic, and which topics a database has left.
 
 // Two stores on one topic would apply each other's likes. Only the newcomer is refused, so that it cannot shut out
 // the store that had the topic first.

@@ -1,4 +1,5 @@
-// Package erasure reaches the copies that package copies declares, in all regions and in both tiers of a migration.
+// Package erasure completes an erasure beyond the tables. It reaches the copies that package derived declares,
+// in all regions and in both tiers of a migration.
 package erasure
 
 import (

@@ -1,4 +1,3 @@
-// Package erasure finds the traces of an erased user that an erasure cannot delete, so that the receipt can name them.
 package erasure
 
 import (
@@ -11,6 +10,8 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/jobs/erase"
 )
+
+// This file finds the traces of an erased user that an erasure cannot delete, so that the receipt can name them.
 
 // Remains is the service that signs the receipts. It is safe for concurrent use.
 type Remains struct {

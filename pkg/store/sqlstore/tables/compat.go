@@ -1,11 +1,3 @@
-// Package tables decides whether a release can run on a schema that a later release has changed.
-//
-// A migration names the oldest schema version whose release still works after it, in a line such as
-//
-//	-- oldest compatible schema: 27
-//
-// The release that applies the migration records this number in likectl_notes. An earlier release, which lacks the
-// file, reads it there. A migration without a record allows no earlier release. The SQL suits Postgres and SQLite.
 package tables
 
 import (
@@ -15,6 +7,15 @@ import (
 
 	"likectl/pkg/store"
 )
+
+// This file decides whether a release can run on a schema that a later release has changed.
+//
+// A migration names the oldest schema version whose release still works after it, in a line such as
+//
+//	-- oldest compatible schema: 27
+//
+// The release that applies the migration records this number in likectl_notes. An earlier release, which lacks the
+// file, reads it there. A migration without a record allows no earlier release. The SQL suits Postgres and SQLite.
 
 var declaration = regexp.MustCompile(`(?m)^-- oldest compatible schema: (\d{1,9})\s*$`)
 

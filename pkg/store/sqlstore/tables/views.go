@@ -1,7 +1,3 @@
-// Package tables has the SQL of likectl_counts, likectl_likes and likectl_items that both SQL stores share.
-//
-// A view's definition depends only on which ids are text, and that cannot change once a store has data. The views read
-// all other settings from the store's profile, so they stay correct if a server may not replace them.
 package tables
 
 import (
@@ -9,6 +5,11 @@ import (
 
 	"likectl/pkg/ids"
 )
+
+// This file has the SQL of likectl_counts, likectl_likes and likectl_items that both SQL stores share.
+//
+// A view's definition depends only on which ids are text, and that cannot change once a store has data. The views read
+// all other settings from the store's profile, so they stay correct if a server may not replace them.
 
 // itemTypeSQL is the API's spelling of an item type; see profile.RecordSpellings.
 const itemTypeSQL = "cast(coalesce((select s.text from likectl_notes s where s.name = 'item type ' || t.name), t.name) as text)"

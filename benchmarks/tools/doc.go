@@ -1,0 +1,2 @@
+// Package tools groups small programs that make test data, recount it, and plot logs.
+package tools

@@ -1,0 +1,2 @@
+// Package suites groups the tests that several packages run: storetest for every store, and tiertest for every tier.
+package suites

@@ -1,0 +1,2 @@
+// Package tools groups the programs that the checks run.
+package tools
