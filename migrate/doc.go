@@ -40,7 +40,7 @@
 // Up to 64 instances share the work. Copies and comparisons are divided into ranges, each of which saves a checkpoint
 // about once a second. A cutover reuses a successful verification for as long as that verification took.
 //
-// Between SQLite and Postgres, triggers record the changed rows (package copier). For the switch, the server holds new
+// Between SQLite and Postgres, triggers record the changed rows (package tablecopy). For the switch, the server holds new
 // requests while it copies the last changes. If that takes more than 100 ms, it lets them through and tries again.
 //
 // Between tiers 3 and 4, each tier's log is relayed to the other, and a backfill adds the older edges. If a route is

@@ -54,7 +54,7 @@ type Tier struct {
 	// LocalErasures is like Erasures, but works in any region. It is for replicating the home region's erasures.
 	LocalErasures store.Eraser
 
-	// Backends holds the circuit breaker of each backend. Package ladder runs their health probes.
+	// Backends holds the circuit breaker of each backend. Package breaker runs their health probes.
 	Backends []*breaker.Backend
 	// Guarded runs queries to the first database behind its circuit breaker. It is nil if there is no breaker.
 	Guarded func(context.Context, func(context.Context) error) error

@@ -116,7 +116,7 @@ func (t *Tier) guardLog(ctx context.Context, brokers store.Brokers) (*breaker.Ba
 	return guard, err
 }
 
-// unguarded returns the backends for package logtier, without circuit breakers.
+// unguarded returns the backends for package tier3, without circuit breakers.
 func (t *Tier) unguarded(clk *clock.Clock) tier3.Backends {
 	s := t.stores
 	b := tier3.Backends{

@@ -1,4 +1,4 @@
-// Package likectl is the package for Go programs that use likectl. [Dial] returns a [Client] of a server. Package
+// Package likectl is the package for Go programs that use likectl. [New] returns a [Client] of a server. Package
 // [likectl/pkg/likectl/inprocess] offers the same calls without a server, on the program's own database.
 //
 // Ids are strings. If the service has integer ids, pass their digits.

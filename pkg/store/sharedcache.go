@@ -6,13 +6,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// CacheKey identifies a cell, which is an entry of the shared cache. The entry holds an item's count if User is 0, and
+// CacheKey identifies an entry of the shared cache. The entry holds an item's count if User is 0, and
 // otherwise the state of an edge.
 type CacheKey = likes.Edge
 
 // CacheValue is a cached count or edge state.
 type CacheValue struct {
-	// Epoch and Version order the values of one cell, Epoch first. The version of a count is
+	// Epoch and Version order the values of one entry, Epoch first. The version of a count is
 	// [likes.CountVersion].N. The version of an edge is its clock.
 	Epoch   likes.Epoch
 	Version int64

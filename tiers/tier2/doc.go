@@ -17,7 +17,7 @@
 //	Has     the user's set, or in-process cache → unleased entry → primary; then the spool
 //	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → announce → delete rows → poll
 //
-// A cache entry (cell) holds a count or an edge, plus the leases (marks) of operations that are filling it; see
+// A cache entry holds a count or an edge, plus the leases of operations that are filling it; see
 // [store.SharedCache]. Committing a batch waits for one round trip to Redis. A cache miss costs four round trips, which
 // concurrent reads share (pkg/serving/localcache, [sharedcache.SharedReader]).
 //
@@ -49,7 +49,7 @@
 //     only after that commit's deadline. Until then its instance holds back
 //     other writes to the edge.
 //
-// Package near has the rules for announcing and polling changed counts, and package fallback those for reading the primary
+// Package localcache has the rules for announcing and polling changed counts, and package fallback those for reading the primary
 // while the cache is bypassed.
 //
 // Reads ignore an edge's cache entry while it has a lease, which writers of earlier releases take. This makes results
@@ -92,7 +92,7 @@
 //
 // # Feeds
 //
-// Each instance keeps an item's text id, visibility and counts in one record (package near). A feed of five items or
+// Each instance keeps an item's text id, visibility and counts in one record (package localcache). A feed of five items or
 // more adds an item to Redis only once it changes or has been read 16 times. While Postgres is down, a rarely read item
 // is therefore known only to the instances that have read it.
 //

@@ -21,7 +21,7 @@ import (
 // old: one instance is of a release that knows no values;
 // delete: a counter is deleted, so that its versions start again.
 //
-// The rules by which package near applies a value have no variant. Its TestCounts_FollowAnnouncedValues has a case for each.
+// The rules by which package localcache applies a value have no variant. Its TestCounts_FollowAnnouncedValues has a case for each.
 
 const (
 	announceFirst variant = "counts are announced before their puts are confirmed"

@@ -36,7 +36,7 @@ func (s *Service) answer(item likes.Item, c *count, source likes.Source, bound i
 	return likes.Count{N: c.N, AsOf: asOf, Source: source, Version: likes.CountVersion{Epoch: c.Epoch, N: c.Version}}
 }
 
-// verified asks [Store.Verified] of an item's database.
+// verified asks [Database.Verified] of an item's database.
 func (s *Service) verified(item likes.Item, epoch likes.Epoch, asOf time.Time) bool {
 	if s.Stripes == 0 { // counts and edges are in one transaction
 		return true

@@ -26,7 +26,7 @@ const (
 	progressEvery = time.Minute
 )
 
-// Recounter repairs one database's counts after it may have lost commits; see package recount. It reads the log records that
+// Recounter repairs one database's counts after it may have lost commits; see [store.Recount]. It reads the log records that
 // may have been lost, a step at a time, recounts the counters that they name, and saves its progress in the database.
 //
 // Only the process for which [Ledger.Leads] holds does the work, although two would do no harm.

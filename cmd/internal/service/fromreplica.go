@@ -30,7 +30,7 @@ type replicaBackups struct {
 	replicas fromreplica.Replicas
 }
 
-// Backup is like [Assembly.Backup], but takes its snapshots on the replicas.
+// Backup is like [Backups.Backup], but takes its snapshots on the replicas.
 func (r replicaBackups) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {
 	return r.stream(ctx, func() backup.Source {
 		source := r.Source(ctx, noWait)

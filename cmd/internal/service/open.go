@@ -18,7 +18,7 @@ import (
 	"likectl/tiers"
 )
 
-// Options say what an installation is opened for. The zero value suits most commands. It neither creates a store nor
+// Options say what a service is opened for. The zero value suits most commands. It neither creates a store nor
 // registers item types, so a command changes nothing if the user forgets to pass the configuration file.
 type Options struct {
 	// Create allows a new data folder to be created. Register saves the configured item types, counters and id settings

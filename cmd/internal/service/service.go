@@ -41,7 +41,7 @@ type Target struct {
 type Service struct {
 	Access
 	store.Walker
-	// Registry manages erasures. To use it, open the installation with [Options.Erase].
+	// Registry manages erasures. To use it, open the service with [Options.Erase].
 	erase.Registry
 	// Name briefly describes the store or server.
 	Name  string
@@ -49,7 +49,7 @@ type Service struct {
 	IDs   ids.Codec
 	// Shards is nil for stores below tier 4.
 	Shards hot.Shards
-	// Migrate carries out a migration request. To use it, open the installation with [Options.Migrate].
+	// Migrate carries out a migration request. To use it, open the service with [Options.Migrate].
 	Migrate func(context.Context, migrate.Request) (migrate.Status, error)
 	Close   func(context.Context) error
 	// CatalogPage is [Assembly.CatalogPage].
@@ -160,7 +160,7 @@ func (at Target) connect(ctx context.Context) (*Service, error) {
 	return svc, err
 }
 
-// With opens the installation, calls do, and closes it.
+// With opens the service, calls do, and closes it.
 func (at Target) With(ctx context.Context, o Options, do func(*Service) error) error {
 	svc, err := at.Open(ctx, o)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/config/doctor"
 )
 
-// UnknownSpools is [migrate.UnknownSpools] for this installation.
+// UnknownSpools is [migrate.UnknownSpools] for this service.
 func (s *Service) UnknownSpools(ctx context.Context) ([]migrate.Member, error) {
 	if s.Assembly != nil {
 		return migrate.UnknownSpools(ctx, s.Assembly.Migration.Registry)

@@ -312,7 +312,7 @@ func (a *API) directions() string {
 		demo + a.cfg.BasePath + "/demo"
 }
 
-// Refuse implements [Refuser].
+// Refuse implements [likectl/pkg/api/httpserver.Refuser].
 func (a *API) Refuse(w http.ResponseWriter, r *http.Request, status int) {
 	err := errRequest
 	switch status {

@@ -96,7 +96,7 @@ type Server struct {
 }
 
 // NewServer returns a server for h, or ErrInvalid if a limit is out of range.
-// If h is a [Refuser], it also responds to unreadable requests.
+// If h is a [httpserver.Refuser], it also responds to unreadable requests.
 func NewServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*Server, error) {
 	cfg, err := cfg.withinFileLimit(log)
 	if err != nil {

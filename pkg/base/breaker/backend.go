@@ -46,7 +46,7 @@ type Backend struct {
 	state   atomic.Pointer[state]
 	proven  atomic.Bool           // the backend has responded at least once
 	last    atomic.Pointer[error] // the last failure; panics are not recorded
-	changed atomic.Bool           // a state change is not yet reported to the ladder
+	changed atomic.Bool           // a state change is not yet reported to the monitor
 	opened  atomic.Uint64         // number of times that the breaker has opened
 	monitor atomic.Pointer[Monitor]
 
@@ -188,7 +188,7 @@ func (b *Backend) moved(_ string, from, to gobreaker.State) {
 	}
 }
 
-// notifyMonitor notifies the ladder of a change. It must not be called under the
+// notifyMonitor notifies the monitor of a change. It must not be called under the
 // breaker's lock.
 func (b *Backend) notifyMonitor() {
 	if b.changed.Swap(false) {

@@ -37,7 +37,7 @@ type Spool interface {
 	Full() bool
 }
 
-// MonitorConfig configures a ladder. Spool and Observe are optional.
+// MonitorConfig configures a monitor. Spool and Observe are optional.
 type MonitorConfig struct {
 	// Settle is how long the backends must stay recovered before the mode improves.
 	Settle time.Duration

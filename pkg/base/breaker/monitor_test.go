@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// start starts a ladder that ends with the test, within its bubble.
+// start starts a monitor that ends with the test, within its bubble.
 func start(t *testing.T, backends ...*breaker.Backend) *breaker.Monitor {
 	t.Helper()
 	return startWith(t, breaker.MonitorConfig{Settle: breaker.Settle, Log: slog.New(slog.DiscardHandler)}, backends...)
@@ -51,7 +51,7 @@ func newFleet(t *testing.T) *fleet {
 	return f
 }
 
-// to makes the ladder see these states: bit i is that the i-th role is down.
+// to makes the monitor see these states: bit i is that the i-th role is down.
 func (f *fleet) to(t *testing.T, away int) {
 	for i, b := range f.backends {
 		if away&(1<<i) == 0 {
@@ -213,7 +213,7 @@ func TestLadder_ABackendThatComesAndGoesDoesNotMakeTheModeDoSo(t *testing.T) {
 	})
 }
 
-// steps is a ladder of a primary and a log, and the modes it goes through.
+// steps is a monitor of a primary and a log, and the modes it goes through.
 func steps(t *testing.T) (set func(primary, log error), modes func() []breaker.Mode) {
 	var p, l server
 	primary, log := newBackend(t, "primary", breaker.Primary, p.probe), newBackend(t, "log", breaker.Log, l.probe)

@@ -1,5 +1,5 @@
 // Package export writes liked edges as CSV, JSON Lines or Parquet, in the form that
-// package ingest reads. An export that is imported into an empty store gives the same
+// package importer reads. An export that is imported into an empty store gives the same
 // counts, edges and times, to the microsecond.
 //
 // An export can run during writes. Each page of edges is then a consistent snapshot, but the whole export is not;

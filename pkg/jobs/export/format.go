@@ -9,7 +9,7 @@ import (
 // Format is the file format of an export.
 type Format string
 
-// The supported formats. Package ingest can import all of them.
+// The supported formats. Package importer can import all of them.
 const (
 	CSV     Format = "csv"
 	JSONL   Format = "jsonl"

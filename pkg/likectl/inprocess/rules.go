@@ -95,7 +95,7 @@ func (w *wiring) checkRules(ctx context.Context) (err error) {
 	if err == nil {
 		err = w.Store.SyncViews(ctx, w.profile.IDs)
 	}
-	if errors.As(err, new(interface{ ExitCode() int })) { // a mistake in the settings; see package usage
+	if errors.As(err, new(interface{ ExitCode() int })) { // a mistake in the settings; see package usageerr
 		return likes.Errorf(likes.ErrInvalid, "%w", err)
 	} else if err != nil {
 		return err

@@ -106,7 +106,7 @@ func TestNodesBesideTheLastRelease(t *testing.T) {
 	f.recount(t)
 }
 
-// This is the drill in small. The statements are counted in virtual time, in package logtier.
+// This is the drill in small. The statements are counted in virtual time, in package tier3.
 func TestAHungMasterIsNamedAndFailsNoRequest(t *testing.T) {
 	f := newFleet(t, 3, guardItems, guardRate, containers.SharedKafka(t))
 	f.config["redis"] = keys{"addrs": f.redis.Addrs(), "timeout": "250ms"} // a busy machine must not make others look down

@@ -53,7 +53,7 @@ func TestOnlyDefaultReplaySettingsAreWidened(t *testing.T) {
 	}
 }
 
-// applier is an installation that only applies likes.
+// applier is a service that only applies likes.
 type applier struct {
 	service.Access
 	apply importer.ApplyFunc

@@ -22,8 +22,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// withInstallation opens the installation for erasing users, calls do, and closes the installation.
-func withInstallation(ctx context.Context, o eraseOptions, do func(*service.Service) error) (err error) {
+// withService opens the service for erasing users, calls do, and closes the service.
+func withService(ctx context.Context, o eraseOptions, do func(*service.Service) error) (err error) {
 	e, err := o.Open(ctx, service.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
@@ -34,7 +34,7 @@ func withInstallation(ctx context.Context, o eraseOptions, do func(*service.Serv
 
 // runErase erases or merges a user and prints the receipt.
 func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
-	return withInstallation(ctx, o, func(e *service.Service) error {
+	return withService(ctx, o, func(e *service.Service) error {
 		if err := checkReceiptFile(ctx, o, e); err != nil {
 			return err
 		}
@@ -179,7 +179,7 @@ func verify(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 		}
 		receipt = &r
 	}
-	return withInstallation(ctx, o, func(e *service.Service) error {
+	return withService(ctx, o, func(e *service.Service) error {
 		if err := o.resolve(ctx, e.IDs, ids.Fresh); err != nil {
 			return err
 		}
@@ -223,7 +223,7 @@ func readReceipt(path string) (erase.Receipt, error) {
 }
 
 func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
-	return withInstallation(ctx, o, func(e *service.Service) error {
+	return withService(ctx, o, func(e *service.Service) error {
 		users, err := e.Unfinished(ctx, store.MaxErase)
 		if err != nil {
 			return err
@@ -253,7 +253,7 @@ func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 }
 
 func resume(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
-	return withInstallation(ctx, o, func(e *service.Service) error {
+	return withService(ctx, o, func(e *service.Service) error {
 		var users atomic.Int64
 		bar := progress.Start(errOut, "users", func() progress.Sample { return progress.Sample{Done: users.Load()} })
 		sum, err := erase.Resume(ctx, e, o.PerSecond, func(likes.UserID, store.Erasure) error { users.Add(1); return nil })

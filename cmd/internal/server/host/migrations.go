@@ -48,8 +48,8 @@ func (h *Host) Migrate(ctx context.Context, q migrate.Request) (migrate.Status, 
 }
 
 // StandIn lets a command carry out a migration itself if no instance is registered, and reports whether that is the case.
-// The command then acts as an instance without listeners until the installation is closed. Meanwhile, the caller may use
-// only the installation's Migrate and Close functions.
+// The command then acts as an instance without listeners until the service is closed. Meanwhile, the caller may use
+// only the service's Migrate and Close functions.
 func StandIn(ctx context.Context, cfg config.Config, svc *service.Service) (alone bool, err error) {
 	if svc.Assembly == nil {
 		return false, nil
@@ -83,7 +83,7 @@ func StandIn(ctx context.Context, cfg config.Config, svc *service.Service) (alon
 		return false, err
 	}
 
-	// Start a host, which takes over the installation's Migrate and Close.
+	// Start a host, which takes over the service's Migrate and Close.
 	h := &Host{Config: serving, Log: service.Quiet(), RegionMetrics: sync.OnceValue(telemetry.New().Regions)}
 	if a.Migration.Side.Embedded {
 		h.Config = a.MigrationConfig(cfg)
