@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlstore"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 	"likectl/tiers/tier4"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
 type atGeneration7 struct{ *postgres.Store }
@@ -31,14 +31,14 @@ func TestTheLogTiersGetTheirBackendsAbilities(t *testing.T) {
 
 	b := tier.unguarded(nil)
 	require.Implements(t, (*localcache.ChangeLog)(nil), b.Cache)
-	require.Implements(t, (*usersets.Editor)(nil), b.SetCache)
-	require.Implements(t, (*usersets.BulkReader)(nil), b.Databases[0].Sets)
+	require.Implements(t, (*reactioncache.Editor)(nil), b.SetCache)
+	require.Implements(t, (*reactioncache.BulkReader)(nil), b.Databases[0].Sets)
 	require.Implements(t, (*store.MixedReader)(nil), b.Databases[0].Store)
 	require.NotNil(t, b.Databases[0].OutdateCache)
 	require.NotNil(t, b.Brokers)
 
 	tier.cfg.Tier = 4
-	ledger := tier.split(&b, tier4.LedgerConfig{}, edgefilter.Config{}, Hooks{}).ledgers[0]
+	ledger := tier.split(&b, tier4.LedgerConfig{}, bloomfilter.Config{}, Hooks{}).ledgers[0]
 	require.Same(t, ledger, b.Databases[0].Store, "a wrapper would hide the Bloom filter")
 	require.Same(t, ledger, b.Databases[0].Sets, "a wrapper would hide that edges are stored late")
 	generation, err := ledger.SetGeneration(t.Context())

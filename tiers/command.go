@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/tiers/tier3"
 	"likectl/tiers/tier4"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
 // From tier 4 on, a CLI command writes through the log, and waits until an aggregator has applied its records.
@@ -28,10 +28,10 @@ func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 	if running {
 		spare := &spareAggregator{tier: t, backends: &b, hooks: hooks.Aggregator}
 		t.Waiting = spare.startIfNeeded
-		t.split(&b, tier4.LedgerConfig{Waiting: t.Waiting}, edgefilter.Config{}, hooks)
+		t.split(&b, tier4.LedgerConfig{Waiting: t.Waiting}, bloomfilter.Config{}, hooks)
 		t.opened.Push("spare aggregator", spare.close)
 	} else {
-		t.split(&b, tier4.LedgerConfig{}, edgefilter.Config{}, hooks)
+		t.split(&b, tier4.LedgerConfig{}, bloomfilter.Config{}, hooks)
 		if err := t.startAggregator(ctx, b, hooks.Aggregator, hooks.Forgot); err != nil {
 			return err
 		}

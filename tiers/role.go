@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sharding/multidb"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 	"likectl/tiers/tier2"
 	"likectl/tiers/tier3"
 )
@@ -82,7 +82,7 @@ func (c roleCache) Changes(ctx context.Context, cursor string) (keys []store.Key
 
 // roleSets wraps the user set cache. It is neither read nor filled unless the role is Alone.
 type roleSets struct {
-	usersets.Editor
+	reactioncache.Editor
 	role *role
 }
 

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/tiers/tier3"
 	"likectl/tiers/tier4"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 	"likectl/tiers/tier4/hotitems"
 )
 
@@ -86,11 +86,11 @@ func (t *Tier) guardRegisters(ctx context.Context) (*breaker.Backend, error) {
 }
 
 // filterConfig says where the Bloom filters are. It adds a circuit breaker if they have their own Redis.
-func (t *Tier) filterConfig(b *tier3.Backends) (c edgefilter.Config, err error) {
-	c = edgefilter.Config{Topic: b.Topic, Layout: t.cfg.Layout(), Log: b.Log, Cache: t.stores.Cache, Breaker: b.CacheBreaker}
+func (t *Tier) filterConfig(b *tier3.Backends) (c bloomfilter.Config, err error) {
+	c = bloomfilter.Config{Topic: b.Topic, Layout: t.cfg.Layout(), Log: b.Log, Cache: t.stores.Cache, Breaker: b.CacheBreaker}
 	switch own := t.stores.Filters; {
 	case t.stores.Engine == SQLite:
-		c.Cache = new(edgefilter.Memory)
+		c.Cache = new(bloomfilter.Memory)
 	case own != nil:
 		c.Cache = own
 		c.Breaker, err = t.guardRedis(own, breaker.BackendConfig{
@@ -104,7 +104,7 @@ func (t *Tier) filterConfig(b *tier3.Backends) (c edgefilter.Config, err error) 
 
 // buildFilters lets an aggregator do its share of maintaining the Bloom filters.
 func (t *Tier) buildFilters(ctx context.Context, s *striped) {
-	b := &edgefilter.Builder{
+	b := &bloomfilter.Builder{
 		Slots: s.Slots, Registers: t.stores.Registers, MinKeys: int64(t.cfg.Filter.MinKeys), MaxBytes: int64(t.cfg.Filter.MaxBytes), Log: t.log,
 		Estimate:  func(ctx context.Context) (int64, error) { return s.EstimateEdges(ctx, 0) },
 		ShareFrom: 2_000_000, // a smaller scan takes only seconds, so one aggregator does it
@@ -119,7 +119,7 @@ func (t *Tier) buildFilters(ctx context.Context, s *striped) {
 }
 
 // split combines each database with the edge store, and replaces the databases with the resulting ledgers.
-func (t *Tier) split(b *tier3.Backends, c tier4.LedgerConfig, filters edgefilter.Config, hooks Hooks) *striped {
+func (t *Tier) split(b *tier3.Backends, c tier4.LedgerConfig, filters bloomfilter.Config, hooks Hooks) *striped {
 	h := t.cfg.Hot
 	c.Topic = b.Topic
 	c.Layout = t.cfg.Layout()
@@ -128,7 +128,7 @@ func (t *Tier) split(b *tier3.Backends, c tier4.LedgerConfig, filters edgefilter
 	s := &striped{stripes: c.Layout.Stripes}
 	for i, db := range t.stores.Databases {
 		if t.cfg.Filter.Enabled && c.Breaker != nil { // CLI commands have no breaker, so a hung Redis would block them
-			c.Filter = edgefilter.New(i, filters)
+			c.Filter = bloomfilter.New(i, filters)
 		}
 		if t.cfg.Has(config.RoleAggregator) && c.Breaker != nil { // a command runs no detector
 			d := hotitems.New(db, hotitems.Config{

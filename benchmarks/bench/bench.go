@@ -14,7 +14,7 @@ import (
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/ids"
 	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
@@ -33,7 +33,7 @@ type Config struct {
 	URL   *url.URL
 	Admin Admin
 	// Metrics reads the server's metrics. If it is nil, the result omits them.
-	Metrics *scrape.Client
+	Metrics *metricsclient.Client
 	// Token is a service token. All items of a run have the same type: ItemType is its name, and ItemNumber is the
 	// number under which it is stored.
 	Token      string

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"likectl/benchmarks/result"
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/base/retry"
 )
 
@@ -164,8 +164,8 @@ func CheckProcess(pid int) error {
 
 // readMetrics reads the server's metrics after the given delay, and sends them on the returned channel. It sends nil if
 // they cannot be read.
-func (c *Config) readMetrics(ctx context.Context, after time.Duration) <-chan *scrape.Reading {
-	out := make(chan *scrape.Reading, 1)
+func (c *Config) readMetrics(ctx context.Context, after time.Duration) <-chan *metricsclient.Reading {
+	out := make(chan *metricsclient.Reading, 1)
 	if c.Metrics == nil {
 		out <- nil
 		return out
@@ -182,7 +182,7 @@ func (c *Config) readMetrics(ctx context.Context, after time.Duration) <-chan *s
 }
 
 // readServer records the server's tier, and the change in the server's metrics since an earlier reading.
-func (c *Config) readServer(ctx context.Context, r *result.Run, before *scrape.Reading) {
+func (c *Config) readServer(ctx context.Context, r *result.Run, before *metricsclient.Reading) {
 	if before == nil {
 		return
 	}
@@ -190,7 +190,7 @@ func (c *Config) readServer(ctx context.Context, r *result.Run, before *scrape.R
 	if err != nil {
 		return // the metrics are optional
 	}
-	v := scrape.SignalsBetween(before, now)
+	v := metricsclient.SignalsBetween(before, now)
 	r.Target.Tier = v.Tier
 	r.Target.Embedded = v.Embedded
 	r.Server = result.Server{Commits: math.Round(v.Commits * v.Seconds), Operations: math.Round(v.Likes * v.Seconds), Lag: v.LagSeconds}

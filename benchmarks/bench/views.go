@@ -9,7 +9,7 @@ import (
 
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 )
@@ -77,7 +77,7 @@ func (c *Config) tier(ctx context.Context) int {
 	if reading == nil {
 		return 0
 	}
-	return scrape.SignalsBetween(reading, reading).Tier
+	return metricsclient.SignalsBetween(reading, reading).Tier
 }
 
 // viewCounts reads the view counts of items through the API.

@@ -6,15 +6,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 )
 
 // observed returns a healthy instance, after the changes.
 func observed(tier int, changes ...func(*Observation)) *Observation {
-	view := scrape.View{Seconds: 10, Likes: 1000, Writes: 1000, Reads: 5000}
+	view := metricsclient.View{Seconds: 10, Likes: 1000, Writes: 1000, Reads: 5000}
 	view.WriteLatency.P99 = new(100.0)
 	view.CommitLatency.P99 = new(50.0)
-	o := &Observation{Instances: 1, Now: scrape.Signals{Tier: tier, View: view, Lanes: defaultLanes, Transactions: 0.5}}
+	o := &Observation{Instances: 1, Now: metricsclient.Signals{Tier: tier, View: view, Lanes: defaultLanes, Transactions: 0.5}}
 	for _, change := range changes {
 		change(o)
 	}
@@ -96,6 +96,6 @@ func TestAdvice(t *testing.T) {
 }
 
 func TestASpikeIsNoTrigger(t *testing.T) {
-	spike := Observation{Instances: 1, Now: scrape.Signals{Tier: 2, View: scrape.View{Queued: 9000}}}
+	spike := Observation{Instances: 1, Now: metricsclient.Signals{Tier: 2, View: metricsclient.View{Queued: 9000}}}
 	require.False(t, Advise(&spike, "").Reached, "the queue was empty when the window began")
 }

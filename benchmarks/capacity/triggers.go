@@ -3,13 +3,13 @@ package capacity
 import (
 	"fmt"
 
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 )
 
 // Observation holds measurements of a running instance.
 type Observation struct {
 	// Before holds the instance's metrics at the start of the observation, and Now covers the whole observation.
-	Before, Now scrape.Signals
+	Before, Now metricsclient.Signals
 	// Instances is how many API instances share the load equally.
 	Instances int
 	// DatabaseCPU is in percent; nil if it is not known.
@@ -61,25 +61,25 @@ func Triggers(o *Observation) []Trigger {
 	}
 	// held returns the lower of a gauge's values at the start and the end of the observation, so that a brief spike
 	// is ignored.
-	held := func(of func(*scrape.Signals) float64) *float64 { return new(min(of(&o.Before), of(s))) }
-	hot := *held(func(s *scrape.Signals) float64 { return s.HotItems }) > 0
+	held := func(of func(*metricsclient.Signals) float64) *float64 { return new(min(of(&o.Before), of(s))) }
+	hot := *held(func(s *metricsclient.Signals) float64 { return s.HotItems }) > 0
 	busy := s.Writes*s.Seconds >= minWrites
 	const idle, notHot = "too few writes to tell", "no item is above hot.threshold"
 	// An API instance knows the lag from the aggregators' heartbeats, which are up to 1 s old even without lag.
-	delay := held(func(s *scrape.Signals) float64 { return max(s.LagSeconds, s.Told-1, s.AppliedAge-1) })
+	delay := held(func(s *metricsclient.Signals) float64 { return max(s.LagSeconds, s.Told-1, s.AppliedAge-1) })
 
 	switch s.Tier {
 	case 1:
 		add(slowWrites, only(busy, s.WriteLatency.P99), maxWriteP99, "ms", idle)
 		add(databaseCPU, o.DatabaseCPU, maxDatabaseCPU, "%", "likectl cannot see it; pass --database-cpu")
-		lag := held(func(s *scrape.Signals) float64 { return s.ReplicaLag })
+		lag := held(func(s *metricsclient.Signals) float64 { return s.ReplicaLag })
 		// Replica lag is measured as the age of the replica's last commit. On an idle database that age grows even
 		// though the replica is up to date, so use it only if there are enough writes.
 		add("replica lag", only(busy && *lag > 0, lag), 1, "s", "no replica is read, or there are too few writes")
 	case 2:
 		add(failedCommits, &s.FailedCommits, 0, "/s", "")
 		add(slowHotWrites, only(hot && busy, s.WriteLatency.P99), maxWriteP99, "ms", notHot)
-		add(longQueue, held(func(s *scrape.Signals) float64 { return s.Queued }), 512, "", "")
+		add(longQueue, held(func(s *metricsclient.Signals) float64 { return s.Queued }), 512, "", "")
 		add(slowWrites, only(busy, s.WriteLatency.P99), maxWriteP99, "ms", idle)
 	case 3:
 		var perMinute *float64

@@ -19,7 +19,7 @@ import (
 	"likectl/benchmarks/bench"
 	"likectl/migrate/tablecopy"
 	"likectl/pkg/changes"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -137,10 +137,10 @@ func run(b *testing.B, work func(context.Context)) (stop func()) {
 
 // rank runs the job of the top lists until the first item has so many likes in the last hour.
 func rank(b *testing.B, feed *changes.Feed, want int64) {
-	lists := top.New(feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
+	lists := toplists.New(feed, func(context.Context) (toplists.Stores, error) { return toplists.Stores{}, nil })
 	defer run(b, lists.Run)()
 	require.Eventually(b, func() bool {
-		list, err := lists.Read(b.Context(), top.Query{Board: top.Board{Counter: likes.Likes, Type: 1}, Window: top.Hour})
+		list, err := lists.Read(b.Context(), toplists.Query{Board: toplists.Board{Counter: likes.Likes, Type: 1}, Window: toplists.Hour})
 		return err == nil && (want == 0 || len(list.Items) > 0 && list.Items[0].Count == want)
 	}, time.Minute, 200*time.Millisecond)
 }

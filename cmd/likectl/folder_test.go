@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/spool"
@@ -237,7 +237,7 @@ func (s *service) requireNoDeadLetter() {
 		require.NoError(s.t, err)
 		dead := config.Default().Kafka
 		dead.Addrs, dead.Topic, dead.Timeout = []string{broker.Addr()}, dead.DeadLetterTopic, time.Minute
-		partitions, err := tiermove.TopicEnds(s.t.Context(), dead.Store())
+		partitions, err := planner.TopicEnds(s.t.Context(), dead.Store())
 		broker.Close()
 		require.NoError(s.t, err)
 		for _, partition := range partitions {

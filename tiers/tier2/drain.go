@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // drain scans the dirty rows periodically until the context ends. Every instance runs its own scans, because an instance
@@ -114,7 +114,7 @@ func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int6
 			}
 		}
 	}
-	if _, err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
+	if _, err := s.sets.Drop(ctx, reactioncache.UsersOf(edges)); err != nil {
 		return nil, err
 	}
 	if err := s.changes.Announce(ctx, sharedcache.AppendCounts(nil, counters)); err != nil {

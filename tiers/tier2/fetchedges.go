@@ -8,11 +8,11 @@ import (
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // fetchMissing fetches the edges that memory cannot answer. turn says how the read waits in the primary's queue.
-func (s *Service) fetchMissing(ctx context.Context, turn fallback.Turn, set usersets.Set, keys []likes.Edge, from *Reads) []localcache.Answer[edge] {
+func (s *Service) fetchMissing(ctx context.Context, turn fallback.Turn, set reactioncache.Set, keys []likes.Edge, from *Reads) []localcache.Answer[edge] {
 	answers := make([]localcache.Answer[edge], len(keys))
 	switch {
 	case set != "":

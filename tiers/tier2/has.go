@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // Has implements [likes.Service]. It tries the in-process cache or the user's set, then recently written entries in Redis, then
@@ -25,14 +25,14 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	if !likes.ValidHasPage(counters, user, items, out) {
 		return
 	}
-	page := usersets.OwnPage{Counters: counters, User: user, Items: items, Out: out}
+	page := reactioncache.OwnPage{Counters: counters, User: user, Items: items, Out: out}
 	epoch := likes.Epoch(s.epoch.Load())
 	strained := s.strained()
 
-	var set usersets.Set // empty if there is none
+	var set reactioncache.Set // empty if there is none
 	var loaded bool
 	if page.NeedsSet(s.timing.setItems) {
-		set, loaded = s.sets.Get(ctx, user, usersets.Terms{Generation: s.setGeneration(epoch), Strained: strained}, items)
+		set, loaded = s.sets.Get(ctx, user, reactioncache.Terms{Generation: s.setGeneration(epoch), Strained: strained}, items)
 	}
 
 	// The set is final unless a version token or the spool may be newer.
@@ -73,16 +73,16 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 }
 
 // setGeneration returns the current generation of the cached user sets, or 0 if they may be too old (rule R6 in doc.go).
-func (s *Service) setGeneration(epoch likes.Epoch) usersets.Generation {
+func (s *Service) setGeneration(epoch likes.Epoch) reactioncache.Generation {
 	if !s.cacheTrusted() {
 		return 0
 	}
-	return usersets.Generation(0).With(int64(epoch)).With(s.setRun.Load())
+	return reactioncache.Generation(0).With(int64(epoch)).With(s.setRun.Load())
 }
 
 // inMemory returns an edge from its user's set or the in-process cache, whichever is newer. It reports false if the edge must
 // be fetched. The set, if there is one, must answer for the item.
-func (s *Service) inMemory(e likes.Edge, set usersets.Set, epoch likes.Epoch, now time.Time) (edge, bool) {
+func (s *Service) inMemory(e likes.Edge, set reactioncache.Set, epoch likes.Epoch, now time.Time) (edge, bool) {
 	cached, fresh := s.edges.Fresh(e, now)
 	if set != "" {
 		if inSet := edgeOf(set.Register(e), epoch); !olderEdge(inSet, cached) {
@@ -93,7 +93,7 @@ func (s *Service) inMemory(e likes.Edge, set usersets.Set, epoch likes.Epoch, no
 }
 
 // answerMissing fetches the edges that memory could not answer. It reads an edge again if a version token is newer.
-func (s *Service) answerMissing(ctx context.Context, page *usersets.OwnPage, set usersets.Set, seen []likes.Version, strained bool, from *Reads) {
+func (s *Service) answerMissing(ctx context.Context, page *reactioncache.OwnPage, set reactioncache.Set, seen []likes.Version, strained bool, from *Reads) {
 	// While the caches are strained, reads wait in the primary's queue.
 	turn := fallback.Direct
 	if strained {

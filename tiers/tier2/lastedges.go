@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // fetchElsewhere answers a read that the primary has failed, or has had no turn for.
@@ -58,14 +58,14 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, replicated [
 		}
 
 		needsSet := best.N == 0 || s.isPage(keys) // a single read may keep an old like, but never an old denial
-		last := usersets.LastKnown{
+		last := reactioncache.LastKnown{
 			Confirmed: replicated != nil || (inRedis && !entry.Leased),
 			At:        at,
 			Own:       s.trustsOwnWrite(best, at),
 			Unwatched: setGone && needsSet && entry.Err == nil,
 		}
 		if !found || last.Outdated(set, e.Item) {
-			out[i].Err = usersets.UnknownReaction(e.Item, cause)
+			out[i].Err = reactioncache.UnknownReaction(e.Item, cause)
 			continue
 		}
 

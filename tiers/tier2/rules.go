@@ -3,7 +3,7 @@ package tier2
 import (
 	"time"
 
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // timing holds the protocol's intervals and timeouts. Only tests change them,
@@ -59,7 +59,7 @@ func standard() timing {
 		cleanEvery: 100 * time.Millisecond, recoverEvery: 200 * time.Millisecond,
 		readTimeout: 2 * time.Second, spoolReserve: time.Second,
 		localFresh: time.Second, clockError: clockError, spoolMargin: 2*clockError + maxBatch*time.Microsecond, spoolWait: 2 * time.Second,
-		closeBehind: 2 * time.Second, setItems: usersets.MinItems, bulk: 32,
+		closeBehind: 2 * time.Second, setItems: reactioncache.MinItems, bulk: 32,
 	}
 }
 

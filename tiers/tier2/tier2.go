@@ -20,7 +20,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/listing"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // Deps holds an instance's dependencies. The caller must close them.
@@ -82,7 +82,7 @@ type Service struct {
 	edges          *localcache.Cache[likes.Edge, edge]
 	countFlights   *localcache.Flights[store.Key, count]
 	edgeFlights    *localcache.Flights[likes.Edge, edge]
-	sets           *usersets.Cache
+	sets           *reactioncache.Cache
 	setSource      store.SetSource
 	edgeReader     store.RegisterReader
 	countReads     *fallback.Counts
@@ -126,9 +126,9 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s.cleaner.wake = make(chan struct{}, 1)
 
 	// Open the readers of users' edges.
-	database := usersets.Database{Edges: d.SetSource, Guard: s.primaryBreaker.Do}
-	source := usersets.Source{Whole: database.Read, Items: new(usersets.Lister).In(database), Some: s.queryEdges}
-	s.sets = usersets.New(d.SetCache, d.CacheBreaker, source)
+	database := reactioncache.Database{Edges: d.SetSource, Guard: s.primaryBreaker.Do}
+	source := reactioncache.Source{Whole: database.Read, Items: new(reactioncache.Lister).In(database), Some: s.queryEdges}
+	s.sets = reactioncache.New(d.SetCache, d.CacheBreaker, source)
 	s.setSource = d.SetSource
 	s.edgeReader = d.Primary
 	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapper around Primary would hide its store.MixedReader methods

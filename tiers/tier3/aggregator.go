@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // AggregatorConfig holds the limits of an aggregator.
@@ -229,7 +229,7 @@ type applier struct {
 	parts        int
 	layout       shard.Layout
 
-	sets      *usersets.Cache
+	sets      *reactioncache.Cache
 	changes   *sharedcache.ChangeLog
 	setSource store.SetSource
 
@@ -279,7 +279,7 @@ func ownedIn(m *store.SlotMap, database int) (o owned) {
 func newApplier(n int, c Database, b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, without omit) *applier {
 	p := &applier{
 		n: n, db: c.Store, breaker: breaker.OrTrusted(c.Breaker), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
-		cacheBreaker: breaker.OrTrusted(b.CacheBreaker), dead: dead, sets: usersets.New(b.SetCache, b.CacheBreaker, usersets.Source{}), setSource: c.Sets,
+		cacheBreaker: breaker.OrTrusted(b.CacheBreaker), dead: dead, sets: reactioncache.New(b.SetCache, b.CacheBreaker, reactioncache.Source{}), setSource: c.Sets,
 		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
 		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: sharedcache.ChangeLogOf(b.Cache, b.CacheBreaker),
 	}

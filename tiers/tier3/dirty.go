@@ -7,7 +7,7 @@ import (
 
 	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // sweeper evicts cache entries after changes that bypass the log: repairs, imports and erasures. It cannot update the
@@ -117,7 +117,7 @@ func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64,
 			}
 		}
 	}
-	if _, err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
+	if _, err := s.sets.Drop(ctx, reactioncache.UsersOf(edges)); err != nil {
 		return nil, err
 	}
 	if err := s.changes.Announce(ctx, sharedcache.AppendCounts(nil, counters)); err != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/store"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 	"likectl/tiers/tier4"
 )
 
@@ -24,7 +24,7 @@ func (w *writtenUpTo) Written(s store.PartitionLease) bool { return s.Next == w.
 
 func TestARunOfSetsWaitsForTheRedoRecord(t *testing.T) {
 	edges, s := &writtenUpTo{next: 4}, &partitionState{next: 5}
-	l := lane{applier: &applier{sets: new(usersets.Cache), setSource: edges}}
+	l := lane{applier: &applier{sets: new(reactioncache.Cache), setSource: edges}}
 	require.Zero(t, l.setRunOf(s))
 	edges.next = 5
 	run := l.setRunOf(s)

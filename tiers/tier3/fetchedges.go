@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // edgeQueues holds the statements with which one database answers for own reactions.
@@ -227,7 +227,7 @@ func (f *edgeFetch) mayExist(ctx context.Context, filter *fallback.Queue[likes.E
 func (f *edgeFetch) applyRecents(ctx context.Context, set *trustedSet) [][]int {
 	doubtful := make([][]int, len(f.Databases))
 	overdue := f.Clock.Time().Add(-f.timing.doubt)
-	lastSet := sync.OnceValue(func() usersets.Set { return f.sets.Last(context.WithoutCancel(ctx), f.keys[0].User) })
+	lastSet := sync.OnceValue(func() reactioncache.Set { return f.sets.Last(context.WithoutCancel(ctx), f.keys[0].User) })
 	for i, e := range f.keys {
 		a := &f.out[i]
 		if set.provesAbsent(e.Item, a) {

@@ -11,7 +11,7 @@ import (
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/tier3"
 	"likectl/tiers/tier4"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
 // The real Bloom filters in the simulation of tier 4.
@@ -89,12 +89,12 @@ func (k *node) buildFilters(ctx context.Context, databases []tier3.Database) {
 	if !ok {
 		return
 	}
-	b := edgefilter.Builder{
+	b := bloomfilter.Builder{
 		Slots: func() *shard.Map { return &k.slots }, Registers: registers{node: k}, MinKeys: 200, MaxBytes: 1 << 10,
 		Estimate: func(context.Context) (int64, error) { return 0, nil }, Log: slog.New(slog.DiscardHandler),
 	}
 	for _, c := range databases {
-		b.Databases = append(b.Databases, c.Store.(edgefilter.Database)) //nolint:forcetypeassert // like the first
+		b.Databases = append(b.Databases, c.Store.(bloomfilter.Database)) //nolint:forcetypeassert // like the first
 	}
 	b.Run(ctx, first.Held)
 }

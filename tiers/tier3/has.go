@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/localcache"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // Has implements [likes.Service]. It returns the state with the highest clock among recents, database, version tokens and
@@ -28,7 +28,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	s.feeds.Add(1)
 	defer s.feeds.Add(-1)
 
-	page := usersets.OwnPage{Counters: counters, User: user, Items: items, Out: out}
+	page := reactioncache.OwnPage{Counters: counters, User: user, Items: items, Out: out}
 	state := s.cacheState()
 	var set trustedSet
 	if page.NeedsSet(s.timing.setItems) {
@@ -62,7 +62,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 }
 
 // answerMissing fetches the edges that memory could not answer. An edge that is proven absent keeps the set's answer.
-func (s *Service) answerMissing(ctx context.Context, page *usersets.OwnPage, state cacheState, set *trustedSet, seen []likes.Version, from *Reads) {
+func (s *Service) answerMissing(ctx context.Context, page *reactioncache.OwnPage, state cacheState, set *trustedSet, seen []likes.Version, from *Reads) {
 	fetched := make([]localcache.Answer[edge], len(page.Missing))
 	s.fetchMissing(ctx, state, set, seen, page.Missing, fetched)
 

@@ -9,18 +9,20 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/testcontainers/support/simtest"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // cacheSetWithoutEdges stores the set that user 7 gets from the other databases while one is down.
 func (b *bench) cacheSetWithoutEdges(long bool) {
-	sets := usersets.New(simtest.NotedSets{Sets: simtest.Sets{Node: b.Node}}, nil, usersets.Source{
-		Whole: func(context.Context, []likes.UserID, int) []usersets.Edges { return []usersets.Edges{{Long: long}} },
+	sets := reactioncache.New(simtest.NotedSets{Sets: simtest.Sets{Node: b.Node}}, nil, reactioncache.Source{
+		Whole: func(context.Context, []likes.UserID, int) []reactioncache.Edges {
+			return []reactioncache.Edges{{Long: long}}
+		},
 		Items: func(context.Context, likes.UserID) ([]likes.Item, error) { return nil, nil },
 	})
 	ctx, cancel := context.WithTimeout(b.t.Context(), time.Second/2)
 	defer cancel()
-	sets.Get(ctx, 7, usersets.Terms{Generation: 1}, nil)
+	sets.Get(ctx, 7, reactioncache.Terms{Generation: 1}, nil)
 	sets.Run(ctx)
 	require.True(b.t, sets.Last(b.t.Context(), 7).Answers(edgeOf(1, 7).Item))
 }

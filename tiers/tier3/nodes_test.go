@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 	"likectl/tiers/tier3"
 )
 
@@ -344,7 +344,7 @@ func TestHas_ANotedWriteOutdatesWhatAnInstanceRemembers(t *testing.T) {
 		require.False(t, b.has(e).Liked)
 		b.tell()
 		require.Empty(t, b.likedOf100(1))
-		aggregator := usersets.New(simtest.NotedSets{Sets: simtest.Sets{Node: b.Node}}, nil, usersets.Source{})
+		aggregator := reactioncache.New(simtest.NotedSets{Sets: simtest.Sets{Node: b.Node}}, nil, reactioncache.Source{})
 		_, err := aggregator.Note(t.Context(), []store.Write{{Edge: e}}) // a like, whose recent has expired
 		require.NoError(t, err)
 		b.databaseAway(time.Minute)

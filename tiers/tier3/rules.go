@@ -3,7 +3,7 @@ package tier3
 import (
 	"time"
 
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // timing holds the protocol's intervals and timeouts. Only tests change them,
@@ -61,7 +61,7 @@ func standard() timing {
 		fetchesInLag: maxFetchesInLag,
 		tries:        2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
-		setItems: usersets.MinItems,
+		setItems: reactioncache.MinItems,
 	}
 }
 

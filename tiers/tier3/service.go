@@ -24,7 +24,7 @@ import (
 	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sharding/slots"
 	"likectl/tiers/internal/fallback"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // Own holds the resources and settings of a single instance.
@@ -91,8 +91,8 @@ type Service struct {
 	edges        *localcache.Cache[likes.Edge, edge]
 	countFlights *localcache.Flights[store.Key, count]
 	edgeFlights  *localcache.Flights[likes.Edge, edge]
-	sets         *usersets.Cache
-	lister       usersets.Lister
+	sets         *reactioncache.Cache
+	lister       reactioncache.Lister
 	trust        atomic.Pointer[trust]
 
 	cache      *sharedcache.Cache
@@ -174,7 +174,7 @@ func (s *Service) prepareBackends() {
 // openCaches creates the readers of Redis, and the in-process caches, whose entries are used for the time fresh.
 func (s *Service) openCaches(cfg Config, fresh time.Duration) error {
 	s.cache = sharedcache.New(s.Cache, s.CacheBreaker, nil)
-	s.sets = usersets.New(s.SetCache, s.CacheBreaker, usersets.Source{Whole: s.readUserSets, Items: s.itemsExcept(nil), Some: s.readWritten})
+	s.sets = reactioncache.New(s.SetCache, s.CacheBreaker, reactioncache.Source{Whole: s.readUserSets, Items: s.itemsExcept(nil), Some: s.readWritten})
 	s.changes = sharedcache.ChangeLogOf(s.Cache, s.CacheBreaker)
 	s.watches = s.changes != nil && s.sets != nil && fresh == s.timing.localFresh
 

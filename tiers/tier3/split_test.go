@@ -15,7 +15,7 @@ import (
 	"likectl/testcontainers/support/simtest"
 	"likectl/tiers/tier3"
 	"likectl/tiers/tier4"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
 // Tier 4 in the same world: the real split ledger over simulated halves. The simulated database
@@ -105,7 +105,7 @@ func (k *node) cluster(db *database) tier3.Database {
 	l := tier4.NewLedger(counts, tier4.LedgerConfig{
 		Recounts: counts,
 		Topic:    "likes", Layout: k.layout(), Registers: registers{node: k}, Breaker: &simtest.Breaker{Limit: 2 * time.Second},
-		Filter: edgefilter.New(db.n, edgefilter.Config{Layout: k.layout(), Log: queue{k}, Cache: blockCache{k}}),
+		Filter: bloomfilter.New(db.n, bloomfilter.Config{Layout: k.layout(), Log: queue{k}, Cache: blockCache{k}}),
 	})
 	k.split.mu.Lock()
 	defer k.split.mu.Unlock()

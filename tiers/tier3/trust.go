@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // Users' sets and the counts in memory are copies of the databases, which the aggregators keep current. They are trusted
@@ -18,7 +18,7 @@ import (
 // trust is the result of one poll of the heartbeats.
 type trust struct {
 	// generation changes whenever a copy may have missed a write. epochs is the part that the databases' epochs make.
-	generation, epochs usersets.Generation
+	generation, epochs reactioncache.Generation
 	home               *shard.Map
 	layout             shard.Layout
 	groups             [][]groupTrust // by database and group of partitions
@@ -29,7 +29,7 @@ type trust struct {
 	whole, partial bool
 	pendingSets    store.SetSlots
 	// withoutDown, if not nil, describes sets that leave out the databases that are down.
-	withoutDown *usersets.Partial
+	withoutDown *reactioncache.Partial
 }
 
 // groupTrust holds what the heartbeats vouch for; see [localcache.Ages].
@@ -85,7 +85,7 @@ func (r *runHeartbeats) shared() vouched {
 }
 
 // epochs returns a hash of the epochs of all databases, including the epochs listed in the slot map.
-func (s *Service) epochs() (g usersets.Generation) {
+func (s *Service) epochs() (g reactioncache.Generation) {
 	m := s.slots.Map()
 	for c := range s.Databases {
 		g = g.With(s.heartbeats[c].epoch.Load()).With(int64(m.Epoch(c)))

@@ -10,14 +10,14 @@ import (
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
-	"likectl/tiers/internal/usersets"
+	"likectl/tiers/internal/reactioncache"
 )
 
 // trustedSet is a user's cached set, with the trust that it had before it was read. A set is built from the databases alone,
 // so it lacks the operations that are only in the log. For an item whose partitions lag, it stands in for the database, and
 // recents are read too. The zero value has no set.
 type trustedSet struct {
-	usersets.Set
+	reactioncache.Set
 	read bool // whether it had to be read from the databases
 	// trust is nil if the set is current for all items. Heartbeats and their progress are recent if they are after since.
 	trust *trust
@@ -77,14 +77,14 @@ func (s *Service) userSet(ctx context.Context, user likes.UserID, items []likes.
 			return trustedSet{}
 		}
 	}
-	terms := usersets.Terms{Generation: t.generation, Partial: t.withoutDown, Strained: strained}
+	terms := reactioncache.Terms{Generation: t.generation, Partial: t.withoutDown, Strained: strained}
 	set.Set, set.read = s.sets.Get(ctx, user, terms, items)
 	return set
 }
 
 // setsWithoutDown lets new visitors have sets while a database is down. It leaves out only those databases for whose items t
 // trusts no set anyway. It returns nil if there are none.
-func (s *Service) setsWithoutDown(t *trust) *usersets.Partial {
+func (s *Service) setsWithoutDown(t *trust) *reactioncache.Partial {
 	if s.Stripes > 0 {
 		return nil
 	}
@@ -103,14 +103,14 @@ func (s *Service) setsWithoutDown(t *trust) *usersets.Partial {
 	if last := s.trust.Load(); last != nil && last.withoutDown != nil && last.withoutDown.Generation == generation {
 		return last.withoutDown // loads share a statement only if this is the same
 	}
-	read := func(ctx context.Context, users []likes.UserID, limit int) []usersets.Edges {
+	read := func(ctx context.Context, users []likes.UserID, limit int) []reactioncache.Edges {
 		return s.readUserSetsExcept(ctx, down, users, limit)
 	}
-	return &usersets.Partial{Generation: generation, Read: read, Items: s.itemsExcept(down)}
+	return &reactioncache.Partial{Generation: generation, Read: read, Items: s.itemsExcept(down)}
 }
 
 // readUserSets reads the users' edges from all databases.
-func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit int) []usersets.Edges {
+func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit int) []reactioncache.Edges {
 	if s.Stripes == 0 {
 		return s.readUserSetsExcept(ctx, nil, users, limit)
 	}
@@ -127,16 +127,16 @@ func (s *Service) anyDatabase(user likes.UserID) int {
 	return database
 }
 
-func (s *Service) setsIn(database int) usersets.Database {
+func (s *Service) setsIn(database int) reactioncache.Database {
 	guard := func(ctx context.Context, ask func(context.Context) error) error {
 		return s.on(ctx, database, func(ctx context.Context, _ Store) error { return ask(ctx) })
 	}
-	return usersets.Database{Edges: s.Databases[database].Sets, Guard: guard, Others: len(s.Databases) - 1}
+	return reactioncache.Database{Edges: s.Databases[database].Sets, Guard: guard, Others: len(s.Databases) - 1}
 }
 
 // itemsExcept returns a reader of a user's items in all other databases. Rows that a slot move has left behind do no harm.
 func (s *Service) itemsExcept(except []int) func(context.Context, likes.UserID) ([]likes.Item, error) {
-	var databases []usersets.Database
+	var databases []reactioncache.Database
 	for database := range s.Databases {
 		if !slices.Contains(except, database) {
 			databases = append(databases, s.setsIn(database))
@@ -145,14 +145,14 @@ func (s *Service) itemsExcept(except []int) func(context.Context, likes.UserID) 
 	return s.lister.In(databases...)
 }
 
-func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []likes.UserID, limit int) []usersets.Edges {
+func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []likes.UserID, limit int) []reactioncache.Edges {
 	home := &s.slots.Map().Home
-	parts := make([][]usersets.Edges, len(s.Databases))
+	parts := make([][]reactioncache.Edges, len(s.Databases))
 	// One database is enough to show that a history is long, which saves most visits a statement in every other.
 	first := s.anyDatabase(users[0])
 	if !slices.Contains(except, first) {
 		parts[first] = s.setsIn(first).Read(ctx, users, limit)
-		if !slices.ContainsFunc(parts[first], func(e usersets.Edges) bool { return !e.Long }) {
+		if !slices.ContainsFunc(parts[first], func(e reactioncache.Edges) bool { return !e.Long }) {
 			return parts[first]
 		}
 	}
@@ -162,7 +162,7 @@ func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []
 		}
 		return nil
 	})
-	all := make([]usersets.Edges, len(users))
+	all := make([]reactioncache.Edges, len(users))
 	for database, part := range parts {
 		for i, found := range part {
 			if len(found.All) < limit { // a truncated result stays unfiltered, so that the caller sees that the limit was reached

@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
 const (
@@ -203,7 +203,7 @@ func (c *census) reread(ctx context.Context, edges []likes.Edge, pending redo) (
 // loggedEdges returns the counter's edges that a partition names in the range [from, to).
 func (c *census) loggedEdges(ctx context.Context, partition int, from, to int64) ([]likes.Edge, error) {
 	var edges set[likes.Edge]
-	err := edgefilter.Logged(ctx, c.log, partition, from, to, func(m likes.Mutation) {
+	err := bloomfilter.Logged(ctx, c.log, partition, from, to, func(m likes.Mutation) {
 		if e := m.Edge; store.KeyOf(e) == c.key && c.ledger.cfg.Layout.Partition(e) == partition {
 			edges.add(e)
 		}

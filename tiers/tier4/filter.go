@@ -6,16 +6,16 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
-// Filter implements [edgefilter.Database].
-func (l *Ledger) Filter() *edgefilter.Filter { return l.cfg.Filter }
+// Filter implements [bloomfilter.Database].
+func (l *Ledger) Filter() *bloomfilter.Filter { return l.cfg.Filter }
 
 // HasFilter reports whether there is a Bloom filter of the edges.
 func (l *Ledger) HasFilter() bool { return l.cfg.Filter != nil }
 
-// Position implements [edgefilter.Database].
+// Position implements [bloomfilter.Database].
 func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64, error) {
 	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Partitions: l.partitions(), Redo: flush})
 	if err != nil {
@@ -24,11 +24,11 @@ func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64
 	return l.filterEpoch(&snap), snap.Next, l.writeRedo(ctx, snap.Redo)
 }
 
-// Restarts implements [edgefilter.Database].
-func (l *Ledger) Restarts(ctx context.Context, epoch likes.Epoch) (edgefilter.Restarts, error) {
+// Restarts implements [bloomfilter.Database].
+func (l *Ledger) Restarts(ctx context.Context, epoch likes.Epoch) (bloomfilter.Restarts, error) {
 	db := l.cfg.Server
 	if db == nil {
-		return edgefilter.Restarts{}, nil
+		return bloomfilter.Restarts{}, nil
 	}
 	return db.Restarts(ctx, l.cfg.Topic, epoch)
 }

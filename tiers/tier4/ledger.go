@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sqlstore/outbox"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
 // Database is the SQL database in which a [Ledger] keeps counts, log offsets and redo records.
@@ -58,7 +58,7 @@ type LedgerConfig struct {
 	Recounts store.Recounts
 	// Breaker is the circuit breaker of the edge store, Registers.
 	Breaker  breaker.Breaker
-	Filter   *edgefilter.Filter
+	Filter   *bloomfilter.Filter
 	Observer Observer
 	// Alone reports whether this tier is the only one that accepts writes. During a migration, another tier may accept them too.
 	Alone func() bool

@@ -7,7 +7,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
 // CountsAt implements [store.Ledger]. A key may name a shard.
@@ -36,7 +36,7 @@ type lookup struct {
 	// seen is the edge's newest known register. It is valid only if the read field is true.
 	seen   likes.Register
 	read   bool
-	filter edgefilter.Answer
+	filter bloomfilter.Answer
 }
 
 func lookupsOf(edges []likes.Edge, partitions []int, out func(i int) *store.EdgeAt) []*lookup {

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/fold"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
 const (
@@ -79,7 +79,7 @@ func (r *Recounter) takeRecords(ctx context.Context, state *store.Recount) ([]st
 	for room := int64(stepRecords); room > 0 && len(state.Ranges) > 0; {
 		next := &state.Ranges[0]
 		n := min(room, next.To-next.From)
-		if err := edgefilter.Logged(ctx, r.Store.log, next.Partition, next.From, next.From+n, keep); err != nil {
+		if err := bloomfilter.Logged(ctx, r.Store.log, next.Partition, next.From, next.From+n, keep); err != nil {
 			return nil, err
 		}
 		room -= n

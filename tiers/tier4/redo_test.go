@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store/sharding/shard"
 	"likectl/testcontainers/suites/storetest"
 	"likectl/testcontainers/support/bubbletest"
-	"likectl/tiers/tier4/edgefilter"
+	"likectl/tiers/tier4/bloomfilter"
 )
 
 // leasedPartition is a database and an edge store with one partition, whose lease never changes hands.
@@ -125,10 +125,10 @@ func TestAWindowWithoutEdgesReadsOnlyAnEarlierHoldersRecord(t *testing.T) {
 func TestTheFilterFollowsAWindowWithoutEdges(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		db := new(leasedPartition)
-		filter := edgefilter.New(0, edgefilter.Config{Layout: onePartition, Log: storetest.NewMemoryLog(1), Cache: new(edgefilter.Memory)})
+		filter := bloomfilter.New(0, bloomfilter.Config{Layout: onePartition, Log: storetest.NewMemoryLog(1), Cache: new(bloomfilter.Memory)})
 		l := NewLedger(db, LedgerConfig{Topic: "likes", Layout: onePartition, Registers: db, Filter: filter})
-		builder := edgefilter.Builder{
-			Databases: []edgefilter.Database{l}, Slots: func() *shard.Map { return new(shard.Map) }, Registers: db, MinKeys: 1000, MaxBytes: 1 << 20,
+		builder := bloomfilter.Builder{
+			Databases: []bloomfilter.Database{l}, Slots: func() *shard.Map { return new(shard.Map) }, Registers: db, MinKeys: 1000, MaxBytes: 1 << 20,
 			Estimate: func(context.Context) (int64, error) { return 0, nil }, Log: slog.New(slog.DiscardHandler),
 		}
 		building, stop := context.WithTimeout(t.Context(), time.Second)

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"likectl/cmd/internal/service"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/api/adminapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
@@ -139,7 +139,7 @@ func Sources(cmd *cobra.Command) (file string, overrides map[string]any) {
 func CheckStores(cmd *cobra.Command, cfg config.Config) error {
 	// A command that needs a server has a default for the flag. A server that was found on the data folder does not count.
 	if admin := cmd.Flags().Lookup("admin"); admin == nil || admin.Value.String() == "" || !admin.Changed && admin.DefValue == "" {
-		return tiermove.CheckBackends(cfg, cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("tier"))
+		return planner.CheckBackends(cfg, cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("tier"))
 	}
 	for _, name := range []string{"dsn", "embedded"} {
 		if cmd.Flags().Changed(name) {

@@ -9,9 +9,9 @@ import (
 	"likectl/cmd/internal/cli"
 	"likectl/cmd/internal/commands/bench"
 	"likectl/cmd/internal/commands/check"
-	"likectl/cmd/internal/commands/operate"
 	"likectl/cmd/internal/commands/scale"
 	"likectl/cmd/internal/commands/setup"
+	"likectl/cmd/internal/commands/tiertools"
 	"likectl/cmd/internal/commands/transfer"
 	"likectl/cmd/internal/commands/users"
 	"likectl/pkg/api/telemetry"
@@ -52,10 +52,10 @@ These commands need no setup:
 	group("Users and items", users.NewItemCmd(), users.NewUserCmd(), users.NewRetractCmd(), users.NewEraseCmd(), users.NewPurgeCmd(), users.NewMergeUsersCmd(), users.NewMergeItemsCmd(), users.NewKeyCmd())
 	group("Check a service", check.NewDoctorCmd(), check.NewReadyCmd(), check.NewTopCmd(), check.NewReconcileCmd())
 	group("Choose and change the tier", scale.NewTiersCmd(), bench.NewBenchCmd(), scale.NewMigrateCmd())
-	group("From tier 2 (Redis)", onlyGroups(operate.NewSpoolCmd()))
-	group("From tier 3 (Kafka)", onlyGroups(operate.NewDLQCmd()), onlyGroups(operate.NewSlotsCmd()))
-	group("From tier 4 (Cassandra)", operate.NewHotCmd())
-	group("Tier 5 (regions)", operate.NewRegionsCmd(), operate.NewAuditCmd())
+	group("From tier 2 (Redis)", onlyGroups(tiertools.NewSpoolCmd()))
+	group("From tier 3 (Kafka)", onlyGroups(tiertools.NewDLQCmd()), onlyGroups(tiertools.NewSlotsCmd()))
+	group("From tier 4 (Cassandra)", tiertools.NewHotCmd())
+	group("Tier 5 (regions)", tiertools.NewRegionsCmd(), tiertools.NewAuditCmd())
 	cmd.AddCommand(
 		newManCmd(),
 		exitCodes(),

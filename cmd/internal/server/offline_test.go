@@ -13,7 +13,7 @@ import (
 
 	"likectl/cmd/internal/cli"
 	"likectl/cmd/internal/service"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/jobs/erase"
@@ -72,7 +72,7 @@ func eraseUser(t *testing.T, s store.Eraser, user likes.UserID) erase.Summary {
 func requireGone(t *testing.T, cfg config.Config, ann likes.UserID) {
 	t.Helper()
 	other := cfg.In(cfg.Regions[1])
-	r, err := service.OpenStores(t.Context(), other, tiermove.Databases, nil)
+	r, err := service.OpenStores(t.Context(), other, planner.Databases, nil)
 	require.NoError(t, err)
 	require.NoError(t, tables.WalkEdges(t.Context(), r.Databases.Region().Registers, nil, 100, func(rs []store.SlotEdge, _ []byte) error {
 		require.False(t, slices.ContainsFunc(rs, func(e store.SlotEdge) bool { return e.User == ann }))
@@ -87,7 +87,7 @@ func requireGone(t *testing.T, cfg config.Config, ann likes.UserID) {
 // dropProfile makes the home region's store look like one of an earlier release.
 func dropProfile(t *testing.T, cfg config.Config) {
 	t.Helper()
-	r, err := service.OpenStores(t.Context(), cfg, tiermove.Databases, nil)
+	r, err := service.OpenStores(t.Context(), cfg, planner.Databases, nil)
 	require.NoError(t, err)
 	require.NoError(t, r.Databases.Region().Databases[0].Tables().SetNote(t.Context(), "profile", ""))
 	require.NoError(t, r.Databases.Region().Tables().SetNote(t.Context(), tier5.TopologyNote, ""))
@@ -149,7 +149,7 @@ func TestARegionMakesUpForErasuresThatMissedIt(t *testing.T) {
 	alone.Regions = cfg.Regions[:1]
 	closeWith := func(revision int64, regions config.Config) {
 		require.NoError(t, home.Close(ctx))
-		r, err := service.OpenStores(ctx, cfg, tiermove.Databases, nil)
+		r, err := service.OpenStores(ctx, cfg, planner.Databases, nil)
 		require.NoError(t, err)
 		_, err = r.Databases.Region().Adopt(ctx, tier5.Topology{Revision: revision, Home: cfg.Home(), Regions: regions.RegionNames()})
 		require.NoError(t, errors.Join(err, r.Close(ctx)))

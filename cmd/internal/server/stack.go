@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/jobs/erase"
 	"likectl/pkg/likes"
-	"likectl/pkg/serving/followed"
+	"likectl/pkg/serving/followedlikers"
 	"likectl/pkg/serving/spool"
 	"likectl/pkg/serving/writerules"
 	"likectl/pkg/store"
@@ -264,7 +264,7 @@ func (s *stack) activity() httpapi.Activity {
 		return tables.Databases{Stores: a.Databases.Tables(), Slots: a.Stores.Ledgers("").Slots}
 	}
 	routes := httpapi.Activity{
-		Followed: followed.Finder{Databases: databases, Registers: a.Stores.Registers, Edges: a.Tier.Store, Catalog: a.Tier.Catalog}.Find,
+		Followed: followedlikers.Finder{Databases: databases, Registers: a.Stores.Registers, Edges: a.Tier.Store, Catalog: a.Tier.Catalog}.Find,
 		Draining: s.Draining,
 	}
 	if s.cfg.Changes.Enabled {

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"testing"
 
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 )
 
 func TestUnregisteredItemsDoNotCrowdOutTheOthers(t *testing.T) {
 	t.Parallel()
 	w := writers{caller{t, serveText(t, "1", map[string]any{"items.registered": true, "top.enabled": true})[0], "backend"}}
 	rows := []string{"ann,known,likes,2024-01-01"}
-	for i := range top.Depth {
+	for i := range toplists.Depth {
 		rows = append(rows, fmt.Sprintf("ann,%d,likes,2024-01-01", i), fmt.Sprintf("bob,%d,likes,2024-01-01", i))
 	}
 	w.load(rows...)

@@ -10,7 +10,7 @@ import (
 	"likectl/cmd/internal/service/backlogs"
 	"likectl/cmd/internal/service/erasure"
 	"likectl/cmd/internal/service/settings"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/api/httpapi"
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/base/lifecycle"
@@ -67,7 +67,7 @@ func newAssembly(cfg config.Config, o Options, l *local) *Assembly {
 
 	a := &Assembly{Config: cfg, Base: cfg, options: o, local: l, log: cmp.Or(o.Log, Quiet())}
 	a.Databases = &settings.Databases{Config: &a.Config, Stores: &a.Stores}
-	a.Migration = &Migration{Side: tiermove.SideOf(cfg), config: &a.Config, local: l}
+	a.Migration = &Migration{Side: planner.SideOf(cfg), config: &a.Config, local: l}
 	a.Regions = &Regions{
 		config: &a.Config, stores: &a.Stores, secret: &a.Secret, serve: o.Serve, opened: &a.opened, log: a.log,
 		peers: backends.Peers{Config: &a.Config, Stores: &a.Stores},

@@ -10,7 +10,7 @@ import (
 	"likectl/cmd/internal/service/erasure"
 	"likectl/cmd/internal/service/settings"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/jobs/backup"
@@ -78,7 +78,7 @@ func (b Backups) Source(ctx context.Context, noWait bool) backup.Source {
 func (b Backups) RestoreTarget(ctx context.Context) (backup.Target, error) {
 	target := backup.Target{Databases: b.databases.Tables(), Registers: b.databases.Stores.Registers, Slots: b.databases.Stores.Slots, ItemTypes: b.databases.Stores.All, Apply: b.tier.Service.Apply, Reset: b.derived.InDatabases(b.databases.Region()).Reset}
 	target.LogOwner = b.leftLogOwner()
-	return target, tiermove.RefuseRunning(ctx, b.registry)
+	return target, planner.RefuseRunning(ctx, b.registry)
 }
 
 // limit returns the time within which a backup must finish. A receipt promises that no backup has its user after

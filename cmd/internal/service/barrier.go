@@ -7,7 +7,7 @@ import (
 
 	"likectl/cmd/internal/service/backlogs"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -66,8 +66,8 @@ func (a *Assembly) logEnds(ctx context.Context) (topic string, ends []store.LogB
 	}
 	switch {
 	case a.Config.Needs().Log && len(a.Config.Kafka.Addrs) > 0:
-		ends, err = tiermove.TopicEnds(ctx, a.Config.Kafka.Store())
-		if errors.Is(err, tiermove.ErrNoTopic) && !logged { // no server has started yet
+		ends, err = planner.TopicEnds(ctx, a.Config.Kafka.Store())
+		if errors.Is(err, planner.ErrNoTopic) && !logged { // no server has started yet
 			err = nil
 		}
 	case a.onSQLite():

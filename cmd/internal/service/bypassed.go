@@ -3,7 +3,7 @@ package service
 import (
 	"context"
 
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/store"
 )
 
@@ -22,7 +22,7 @@ func (a *Assembly) sweepAfterTier1(ctx context.Context) error {
 	}
 	if err := a.derived.SweepRedis(ctx); err != nil {
 		a.log.Warn("Redis was not emptied after tier 1 has served; if this store has used it before, it may show old counts and reactions",
-			"run", tiermove.Command("likectl reconcile --all", a.Config), "error", err)
+			"run", planner.Command("likectl reconcile --all", a.Config), "error", err)
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/api/httpapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -89,15 +89,15 @@ func (e followedEdges) Counts(ctx context.Context, c likes.Counter, items []like
 }
 
 // NewLists returns the top lists and the history that follow a feed of this tier.
-func (c ChangeFeed) NewLists(f *changes.Feed) *top.Lists {
-	lists := top.New(f, c.topStores)
+func (c ChangeFeed) NewLists(f *changes.Feed) *toplists.Lists {
+	lists := toplists.New(f, c.topStores)
 	lists.Scores, lists.Owners = httpapi.ScoresOf(APICounters(*c.config)), c.stores.All
 	lists.Registered = c.config.Items.Registered && c.config.Visibility.Authorizer.URL == ""
 	return lists
 }
 
 // topStores returns the stores that the top lists are filled from.
-func (c ChangeFeed) topStores(ctx context.Context) (stores top.Stores, err error) {
+func (c ChangeFeed) topStores(ctx context.Context) (stores toplists.Stores, err error) {
 	if c.migration.feedHasRegisters() != c.migration.Side.Needs().Registers {
 		return stores, errors.New("the top lists are filled when the migration has finished")
 	}

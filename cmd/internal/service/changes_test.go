@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -33,7 +33,7 @@ func TestTheFeedReadsTheCountsOfTheTierThatItFollows(t *testing.T) {
 		require.NoError(t, source.Barrier(ctx))
 
 		cfg.Tier, cfg.Kafka.Topic = to, "target"
-		side := tiermove.SideOf(cfg)
+		side := planner.SideOf(cfg)
 		side.Generation = 1
 		source.Migration.Follow(&migrate.Record{Version: 1, Route: []migrate.Side{source.Migration.Side, side}, Step: migrate.Switched})
 		target := started(source.OpenSide(ctx, cfg, side, Options{Serve: true}))

@@ -7,7 +7,7 @@ import (
 
 	"likectl/cmd/internal/service/settings"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -48,7 +48,7 @@ func ReadFolder(ctx context.Context, cfg config.Config) (f *Folder) {
 	if cfg.Postgres.DSN != "" {
 		return &Folder{}
 	}
-	registry, err := migrate.OpenFile(tiermove.RecordIn(cfg.Data))
+	registry, err := migrate.OpenFile(planner.RecordIn(cfg.Data))
 	if err != nil {
 		return &Folder{}
 	}
@@ -125,7 +125,7 @@ func (f *Folder) findTier(served settings.Profile, placements []store.Placement)
 	}
 	for _, at := range placements {
 		if !f.record.Exists() || at.Topic == f.topic {
-			f.Tier = max(f.Tier, tiermove.RegionTier)
+			f.Tier = max(f.Tier, planner.RegionTier)
 			f.topic = at.Topic
 			f.placement = &at
 		}
@@ -172,6 +172,6 @@ func (f *Folder) Excludes(tier int) bool {
 	case len(f.regions) > 1:
 		return tier < f.Tier
 	default:
-		return tier < tiermove.RegionTier
+		return tier < planner.RegionTier
 	}
 }

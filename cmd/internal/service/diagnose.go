@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/config/doctor"
 )
@@ -70,8 +70,8 @@ func DiagnoseRules(ctx context.Context, own config.Config) (served config.Config
 			return err
 		}
 		cfg := own
-		if r.Exists() && !tiermove.Matches(own, &r, r.Open()[0]) {
-			if cfg, err = tiermove.MovedConfig(own, &r, true); err != nil {
+		if r.Exists() && !planner.Matches(own, &r, r.Open()[0]) {
+			if cfg, err = planner.MovedConfig(own, &r, true); err != nil {
 				return err
 			}
 		}

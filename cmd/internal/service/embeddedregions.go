@@ -13,8 +13,8 @@ import (
 
 	"likectl/cmd/internal/service/backlogs"
 	"likectl/migrate"
+	"likectl/migrate/planner"
 	"likectl/migrate/regionsync"
-	"likectl/migrate/tiermove"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
@@ -81,7 +81,7 @@ func (a *Assembly) StartEmbedded(ctx context.Context, s Server) error {
 // joinAndOpen opens a region. If the region has not joined the service yet, joinAndOpen first copies the home region's
 // data to it. During a migration it skips such a region, because the migration copies the data.
 func (e *embeddedRegions) joinAndOpen(ctx context.Context, name string) error {
-	s, release, err := e.first.Regions.openOther(ctx, e.config(name), tiermove.Databases)
+	s, release, err := e.first.Regions.openOther(ctx, e.config(name), planner.Databases)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (e *embeddedRegions) joinAndOpen(ctx context.Context, name string) error {
 		return err
 	}
 	if home := cmp.Or(e.first.Regions.embeddedTier(e.first.Stores.Regions.View().Home), e.first); !joined {
-		if s, release, err = e.first.Regions.openOther(ctx, e.config(name), tiermove.WithLog); err != nil {
+		if s, release, err = e.first.Regions.openOther(ctx, e.config(name), planner.WithLog); err != nil {
 			return err
 		}
 		_, err = regionsync.Join(ctx, s, home.Databases.Region(), func(int) {})

@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store/sqlstore/tables"
@@ -37,8 +37,8 @@ func (a *Assembly) findSide(ctx context.Context, own config.Config) (err error) 
 		return err
 	}
 
-	side := tiermove.OpenSides(cfg, &a.Migration.Record)[0]
-	if !tiermove.Matches(cfg, &a.Migration.Record, side) {
+	side := planner.OpenSides(cfg, &a.Migration.Record)[0]
+	if !planner.Matches(cfg, &a.Migration.Record, side) {
 		if err := a.forwardRecord(ctx, cfg); errors.Is(err, errLostHandover) {
 			return err
 		} else if err != nil {
@@ -63,16 +63,16 @@ func (a *Assembly) WarnMoved(own config.Config) {
 	if a.Migration.Side.Embedded && a.Migration.Side.File == "" && own.Postgres.DSN == "" { // the data folder has all that a start needs
 		return
 	}
-	was := tiermove.SideOf(own)
+	was := planner.SideOf(own)
 	otherTopic := was.Topic != a.Migration.Side.Topic && !was.Embedded
 	if !a.Migration.Record.Active() && (was.Tier != a.Migration.Side.Tier || was.Embedded != a.Migration.Side.Embedded || otherTopic) {
-		a.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration does not match; %s", a.Migration.Side, tiermove.RestartAdvice(tiermove.Relocated(own, a.Migration.Side))))
+		a.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration does not match; %s", a.Migration.Side, planner.RestartAdvice(planner.Relocated(own, a.Migration.Side))))
 	}
 }
 
-// AsSide returns t as a [tiermove.Tier], for use in a migration.
-func (a *Assembly) AsSide() *tiermove.Tier {
-	s := &tiermove.Tier{Tier: a.Tier, Side: a.Migration.Side, Config: a.Config, Stores: &a.Stores, Postgres: a.Postgres, OpenRegion: a.Regions.openOther}
+// AsSide returns t as a [planner.Tier], for use in a migration.
+func (a *Assembly) AsSide() *planner.Tier {
+	s := &planner.Tier{Tier: a.Tier, Side: a.Migration.Side, Config: a.Config, Stores: &a.Stores, Postgres: a.Postgres, OpenRegion: a.Regions.openOther}
 	if e := a.Regions.embedded.Load(); e != nil {
 		s.Embedded = e
 	}
@@ -85,7 +85,7 @@ func (a *Assembly) forwardRecord(ctx context.Context, own config.Config) (err er
 	if !a.Migration.Record.Mixed() || side.Embedded == a.Migration.Side.Embedded {
 		return nil
 	}
-	cfg, err := tiermove.Load(own, side)
+	cfg, err := planner.Load(own, side)
 	if err != nil {
 		return err
 	}

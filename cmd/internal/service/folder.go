@@ -11,7 +11,7 @@ import (
 
 	"likectl/cmd/internal/service/backlogs"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -49,7 +49,7 @@ func RefuseLeftover(cfg config.Config) error {
 
 // recordedFolder knows only the folder's migration record.
 func recordedFolder(data string) *Folder {
-	text, _ := os.ReadFile(tiermove.RecordIn(data)) // it is missing before the first migration
+	text, _ := os.ReadFile(planner.RecordIn(data)) // it is missing before the first migration
 	record, _ := migrate.Parse(text)
 	return &Folder{record: record}
 }

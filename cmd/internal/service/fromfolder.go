@@ -9,7 +9,7 @@ import (
 
 	"likectl/cmd/internal/service/settings"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
@@ -147,14 +147,14 @@ func (f *Folder) completeTier(e *config.Explained) config.Config {
 }
 
 func layoutDiffers(a, b config.Config) bool {
-	a.Tier, b.Tier = tiermove.RegionTier, tiermove.RegionTier
-	return tiermove.Fingerprint(a) != tiermove.Fingerprint(b) || !slices.Equal(a.RegionNames(), b.RegionNames())
+	a.Tier, b.Tier = planner.RegionTier, planner.RegionTier
+	return planner.Fingerprint(a) != planner.Fingerprint(b) || !slices.Equal(a.RegionNames(), b.RegionNames())
 }
 
 // withEdges returns cfg at a tier that sees the folder's edges in all regions.
 func (f *Folder) withEdges(cfg config.Config) config.Config {
 	if at := f.placement; at != nil {
-		cfg.Tier = max(cfg.Tier, tiermove.RegionTier)
+		cfg.Tier = max(cfg.Tier, planner.RegionTier)
 		cfg.Embedded = true
 		cfg.Cassandra.Keyspace = at.Keyspace
 		cfg.Kafka.Topic = at.Topic
@@ -194,7 +194,7 @@ func (a *Assembly) followFolder(ctx context.Context) error {
 			return err
 		}
 	}
-	if tiermove.Fingerprint(cfg) != tiermove.Fingerprint(a.Config) {
+	if planner.Fingerprint(cfg) != planner.Fingerprint(a.Config) {
 		return &reopenError{cfg}
 	}
 	a.Config.Kafka = cfg.Kafka // a migration from a tier without a log may return to it
@@ -207,7 +207,7 @@ func (a *Assembly) atFoldersTier(ctx context.Context, f *Folder, cfg config.Conf
 	if f.Excludes(tier) { // only imports have filled the store
 		tier = 1
 	}
-	cfg, err := tiermove.Load(cfg, migrate.Side{Tier: tier, Embedded: true})
+	cfg, err := planner.Load(cfg, migrate.Side{Tier: tier, Embedded: true})
 	if err != nil || len(cfg.Kafka.Addrs) > 0 {
 		return cfg, err
 	}

@@ -9,7 +9,7 @@ import (
 
 	"likectl/cmd/internal/service/backends"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/jobs/reconcile/fromlog"
@@ -150,7 +150,7 @@ func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, e
 		defer broker.Close()
 		c.Addrs = []string{broker.Addr()}
 	}
-	return tiermove.TopicEnds(ctx, c)
+	return planner.TopicEnds(ctx, c)
 }
 
 // WithLog returns the databases with their log, for comparing the two. It creates no topic.

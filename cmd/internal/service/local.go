@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
 	"likectl/pkg/serving/spool"
@@ -60,7 +60,7 @@ func (l *local) openFolder(ctx context.Context, cfg config.Config) (err error) {
 		l.opened.Push("data folder", func(context.Context) error { return l.dir.Close() })
 	}
 	if l.registry == nil {
-		if l.registry, err = migrate.OpenFile(tiermove.RecordIn(l.dir.Path())); err != nil {
+		if l.registry, err = migrate.OpenFile(planner.RecordIn(l.dir.Path())); err != nil {
 			return err
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/kafka/substitute"
@@ -48,7 +48,7 @@ func followCleanedFolder(own config.Config, o Options) (config.Config, error) {
 	if !f.MovedToPostgres() {
 		return own, nil
 	}
-	return tiermove.MovedConfig(own, &f.record, o.Serve)
+	return planner.MovedConfig(own, &f.record, o.Serve)
 }
 
 // leftLogOwner returns the store that has written the folder's log, if that store's database was lost.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 )
@@ -43,7 +43,7 @@ func (m *Migration) confirmSide(ctx context.Context) error {
 	if err != nil || !r.Exists() {
 		return err
 	}
-	closed := !slices.ContainsFunc(tiermove.OpenSides(*m.config, &r), m.Side.Same)
+	closed := !slices.ContainsFunc(planner.OpenSides(*m.config, &r), m.Side.Same)
 	if closed || (r.Active() && !r.Started.Equal(m.Current().Started)) {
 		return likes.Errorf(likes.ErrUnavailable, "this instance has not followed the latest migration yet")
 	}

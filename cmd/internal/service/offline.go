@@ -7,7 +7,7 @@ import (
 	"log/slog"
 
 	"likectl/cmd/internal/service/backlogs"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
@@ -56,7 +56,7 @@ func (f *Folder) strandsLog(cfg config.Config) bool {
 	case !hasLog(cfg.Data):
 		return false
 	case f.record.Exists(): // the server follows it, but may have another topic
-		return cfg.Tier == logTier && tiermove.Matches(cfg, &f.record, f.side()) && cfg.Kafka.Topic != f.topic
+		return cfg.Tier == logTier && planner.Matches(cfg, &f.record, f.side()) && cfg.Kafka.Topic != f.topic
 	case f.topic == "":
 		return !cfg.Needs().Log
 	default:

@@ -11,7 +11,7 @@ import (
 
 	"likectl/cmd/internal/service/settings"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store/datadir"
@@ -99,7 +99,7 @@ func Assemble(ctx context.Context, cfg config.Config, o Options) (*Assembly, err
 type reopenError struct{ cfg config.Config }
 
 func (e *reopenError) Error() string {
-	return fmt.Sprintf("the service has been migrated to %v", tiermove.SideOf(e.cfg))
+	return fmt.Sprintf("the service has been migrated to %v", planner.SideOf(e.cfg))
 }
 
 // openRecorded opens the tier named by the store's migration record and profile, which may differ from the configured tier.
@@ -121,7 +121,7 @@ func openRecorded(ctx context.Context, own, first config.Config, o Options) (*As
 
 // OpenSide opens the other tier of a migration. The new tier shares the data folder of t.
 func (a *Assembly) OpenSide(ctx context.Context, cfg config.Config, side migrate.Side, o Options) (*Assembly, error) {
-	if err := tiermove.RequireSameDatabase(ctx, a.shared, a.Config, cfg, side); err != nil {
+	if err := planner.RequireSameDatabase(ctx, a.shared, a.Config, cfg, side); err != nil {
 		return nil, err
 	}
 	o.Log = a.log
@@ -134,13 +134,13 @@ func (a *Assembly) OpenSide(ctx context.Context, cfg config.Config, side migrate
 }
 
 // OpenStores opens stores of the configuration's region, without checks and without a tier over them.
-func OpenStores(ctx context.Context, cfg config.Config, stores tiermove.RegionStores, log *slog.Logger) (*Assembly, error) {
+func OpenStores(ctx context.Context, cfg config.Config, stores planner.RegionStores, log *slog.Logger) (*Assembly, error) {
 	a := newAssembly(cfg, Options{Log: log}, new(local))
 	return a.OrClose(ctx, a.AddStores(ctx, stores))
 }
 
 // AddStores opens the given stores, unless they are open.
-func (a *Assembly) AddStores(ctx context.Context, stores tiermove.RegionStores) (err error) {
+func (a *Assembly) AddStores(ctx context.Context, stores planner.RegionStores) (err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("region %s: %w", a.Config.Region, err)
@@ -151,7 +151,7 @@ func (a *Assembly) AddStores(ctx context.Context, stores tiermove.RegionStores) 
 			return err
 		}
 	}
-	if stores >= tiermove.WithLog && a.Stores.Log == nil {
+	if stores >= planner.WithLog && a.Stores.Log == nil {
 		if err := a.openLog(ctx); err != nil {
 			return err
 		}
@@ -159,7 +159,7 @@ func (a *Assembly) AddStores(ctx context.Context, stores tiermove.RegionStores) 
 			return err
 		}
 	}
-	if stores >= tiermove.WithEdges && a.Stores.Registers == nil && !a.onSQLite() {
+	if stores >= planner.WithEdges && a.Stores.Registers == nil && !a.onSQLite() {
 		return a.openCassandra(ctx)
 	}
 	return nil

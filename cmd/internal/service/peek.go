@@ -8,7 +8,7 @@ import (
 
 	"likectl/cmd/internal/service/settings"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -23,7 +23,7 @@ import (
 // peek passes the databases to the callback, without locking or changing them. It does nothing if Postgres cannot be opened.
 func peek(ctx context.Context, cfg config.Config, read func(migrate.Registry, []peeked) error) error {
 	if cfg.Postgres.DSN == "" {
-		record, err := migrate.OpenFile(tiermove.RecordIn(cfg.Data))
+		record, err := migrate.OpenFile(planner.RecordIn(cfg.Data))
 		if err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func FollowFolder(cfg config.Config) config.Config {
 	if cfg.Postgres.DSN != "" || !f.MovedToPostgres() {
 		return cfg
 	}
-	moved, err := tiermove.MovedConfig(cfg, &f.record, true)
+	moved, err := planner.MovedConfig(cfg, &f.record, true)
 	if err != nil { // [Refusal] reports it
 		return cfg
 	}
@@ -107,14 +107,14 @@ func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, 
 	if err != nil {
 		return err
 	}
-	if record.Exists() && !tiermove.Matches(cfg, &record, record.Open()[0]) {
-		moved, err := tiermove.MovedConfig(cfg, &record, true)
+	if record.Exists() && !planner.Matches(cfg, &record, record.Open()[0]) {
+		moved, err := planner.MovedConfig(cfg, &record, true)
 		if err != nil {
 			return err
 		}
 		if moved.Postgres.DSN != cfg.Postgres.DSN { // the other checks need the databases of moved
 			first, _ := all[0].(*postgres.Store)
-			return tiermove.RequireSameDatabase(ctx, first, cfg, moved, record.Open()[0])
+			return planner.RequireSameDatabase(ctx, first, cfg, moved, record.Open()[0])
 		}
 		cfg = moved
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/internal/service/backlogs"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
@@ -24,7 +24,7 @@ func TestVerifySearchesAnotherRegionsRedis(t *testing.T) {
 		dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
 		region := config.Region{Name: name, Postgres: []config.Secret{config.Secret(dsn)}, Redis: redis}
 		cfg.Regions = append(cfg.Regions, region)
-		opened, err := OpenStores(ctx, cfg.In(region), tiermove.Databases, nil)
+		opened, err := OpenStores(ctx, cfg.In(region), planner.Databases, nil)
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, opened.Close(context.Background())) })
 		return opened

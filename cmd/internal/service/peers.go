@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"likectl/cmd/internal/service/backends"
+	"likectl/migrate/planner"
 	"likectl/migrate/regionsync"
-	"likectl/migrate/tiermove"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -50,7 +50,7 @@ func (r *Regions) embeddedPeer(ctx context.Context, name string) (*tier5.Stores,
 // openJoined opens a region's databases, and fails if the region has not joined yet. Joining replaces the key
 // for hashing users, so a database opened earlier would keep the wrong key.
 func (r *Regions) openJoined(ctx context.Context, cfg config.Config) (*tier5.Stores, backends.CloseFunc, error) {
-	other, err := OpenStores(ctx, cfg, tiermove.Databases, r.log.With("peer", cfg.Region))
+	other, err := OpenStores(ctx, cfg, planner.Databases, r.log.With("peer", cfg.Region))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -6,7 +6,7 @@ import (
 
 	"likectl/cmd/internal/service/backends"
 	"likectl/cmd/internal/service/backlogs"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
@@ -219,7 +219,7 @@ func (a *Assembly) startTier(ctx context.Context, upstream *backlogs.Upstream) e
 		_, ends, err := a.logEnds(ctx)
 		return ends, err
 	}
-	o := tiers.Options{Serve: a.options.Serve, Hooks: a.options.Hooks, Log: a.log, Role: tiermove.Role(&a.Migration.Record), Migrating: a.Migration.Record.Active()}
+	o := tiers.Options{Serve: a.options.Serve, Hooks: a.options.Hooks, Log: a.log, Role: planner.Role(&a.Migration.Record), Migrating: a.Migration.Record.Active()}
 	if a.Databases.ForMigration && o.Serve {
 		o.Role = tiers.Standby
 		o.Migrating = a.Migration.Current().Active()

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -83,7 +83,7 @@ func (rec recorded) withItemTypes(own, cfg config.Config) config.Config {
 // forServer returns the rules of a server that was given own. A migration may have replaced own by cfg.
 func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config.Config, error) {
 	if r.Exists() && !r.Committed() && cfg.File() != own.File() {
-		cfg = tiermove.WithSourceRules(cfg, own, r)
+		cfg = planner.WithSourceRules(cfg, own, r)
 	}
 	if !own.Has(config.RoleAPI) {
 		return rec.forWorker(rec.withItemTypes(own, cfg)), nil
@@ -110,7 +110,7 @@ func (a *Assembly) followRules(ctx context.Context) error {
 	a.following = a.isServer() && !a.isAPIServer() && (rec.HasRules() || a.rulesGuessed)
 	a.Config = a.Base
 	if a.Migration.Record.Active() && a.Migration.Record.IsDestination(a.Migration.Side) {
-		a.Config, err = tiermove.WithTargetRules(a.Base, &a.Migration.Record, a.isAPIServer())
+		a.Config, err = planner.WithTargetRules(a.Base, &a.Migration.Record, a.isAPIServer())
 	}
 	if a.Migration.Record.Committed() {
 		a.Base = a.Config
@@ -174,7 +174,7 @@ func (a *Assembly) CheckRules(ctx context.Context) error {
 
 	have := a.Config
 	if r.Active() { // the instance follows the migration without reopening
-		added := tiermove.AddedPolicy(&r)
+		added := planner.AddedPolicy(&r)
 		have = have.WithPolicy(have.Policy().Or(added))
 		next = next.WithPolicy(next.Policy().Or(added))
 	}

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"likectl/cmd/internal/service/backends"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
@@ -45,9 +45,9 @@ type Regions struct {
 // own returns the stores of this region.
 func (r *Regions) own() *tier5.Stores { return r.stores.Region(*r.config) }
 
-// openOther implements [tiermove.Tier.OpenRegion]. Opening a region with [tiermove.WithLog] also registers this
+// openOther implements [planner.Tier.OpenRegion]. Opening a region with [planner.WithLog] also registers this
 // service's secret there.
-func (r *Regions) openOther(ctx context.Context, cfg config.Config, stores tiermove.RegionStores) (*tier5.Stores, func(), error) {
+func (r *Regions) openOther(ctx context.Context, cfg config.Config, stores planner.RegionStores) (*tier5.Stores, func(), error) {
 	if running := r.embeddedTier(cfg.Region); running != nil {
 		return running.Databases.Region(), func() {}, nil
 	}
@@ -61,10 +61,10 @@ func (r *Regions) openOther(ctx context.Context, cfg config.Config, stores tierm
 		return nil, nil, err
 	}
 	release := func() { _ = other.Close(context.WithoutCancel(ctx)) } // all writes are committed, so a close error loses nothing
-	if stores == tiermove.WithLog {
+	if stores == planner.WithLog {
 		err = other.AddDeadLetters(ctx)
 	}
-	if err == nil && stores == tiermove.WithLog && *r.secret != nil && !cfg.Embedded {
+	if err == nil && stores == planner.WithLog && *r.secret != nil && !cfg.Embedded {
 		err = other.shared.ClaimSecret(ctx, datadir.Fingerprint(*r.secret), false)
 	}
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
@@ -28,7 +28,7 @@ func TestACopysRollbackKeepsTheOriginalsKeyspace(t *testing.T) {
 		cfg := config.Default()
 		cfg.Tier = 3
 		cfg.Postgres.DSN = dsn
-		assembly, err := OpenStores(ctx, cfg, tiermove.Databases, nil)
+		assembly, err := OpenStores(ctx, cfg, planner.Databases, nil)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, assembly.Close(ctx)) }()
 		assembly.Tier = new(tiers.Tier) // the last step needs only the stores

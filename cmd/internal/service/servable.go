@@ -6,7 +6,7 @@ import (
 
 	"likectl/cmd/internal/service/backends"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store/servable"
@@ -149,7 +149,7 @@ func (a *Assembly) serveAt(tier int) string {
 		name = fmt.Sprintf("likectl migrate --to %d --execute", tier)
 	}
 	if cfg.Postgres.DSN != "" || cfg.File() != "" {
-		name = tiermove.Command(name, cfg)
+		name = planner.Command(name, cfg)
 	}
 	if cfg.Postgres.DSN == "" {
 		name += " --embedded"

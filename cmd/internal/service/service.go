@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
@@ -115,8 +115,8 @@ func (at Target) Open(ctx context.Context, o Options) (*Service, error) {
 		if a.onSQLite() { // a migration starts its own substitutes, on other ports
 			svc.Name = a.StoreName()
 		}
-		control := tiermove.Control(a.MigrationConfig(at.Config), a.Migration.Registry, a.AsSide())
-		svc.Migrate = tiermove.ThroughServer(at.Config, control).Do
+		control := planner.Control(a.MigrationConfig(at.Config), a.Migration.Registry, a.AsSide())
+		svc.Migrate = planner.ThroughServer(at.Config, control).Do
 	}
 
 	// Check and add what the options ask for. The first error closes the tier.

@@ -8,7 +8,7 @@ import (
 	"likectl/cmd/internal/service/backends"
 	"likectl/cmd/internal/service/settings"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
@@ -117,11 +117,11 @@ func CheckRegions(ctx context.Context, m *slots.Mover, cfg config.Config) error 
 		return usageerr.Errorf("region %s has not served with this version of likectl; start its instances first; nothing was changed", cfg.Region)
 	}
 	for _, name := range topology.Regions {
-		other, err := tiermove.Region(cfg, topology, name)
+		other, err := planner.Region(cfg, topology, name)
 		if err != nil {
 			return usageerr.Errorf("%v; nothing was changed", err)
 		}
-		a, err := OpenStores(ctx, other, tiermove.Databases, nil)
+		a, err := OpenStores(ctx, other, planner.Databases, nil)
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/retry"
 )
@@ -77,13 +77,13 @@ type Dashboard struct {
 	instance func() Instance
 
 	mu       sync.Mutex
-	readings []*scrape.Reading // recent raw metrics, which are checked for problems
-	samples  []scrape.Signals  // the history, one sample per interval
+	readings []*metricsclient.Reading // recent raw metrics, which are checked for problems
+	samples  []metricsclient.Signals  // the history, one sample per interval
 }
 
 // New returns a dashboard whose history begins now.
 func New(metrics prometheus.Gatherer, instance func() Instance) *Dashboard {
-	return &Dashboard{metrics: metrics, instance: instance, readings: []*scrape.Reading{scrape.Gather(metrics)}}
+	return &Dashboard{metrics: metrics, instance: instance, readings: []*metricsclient.Reading{metricsclient.Gather(metrics)}}
 }
 
 // Run records the history until the context ends.
@@ -94,10 +94,10 @@ func (d *Dashboard) Run(ctx context.Context) {
 }
 
 func (d *Dashboard) sample() {
-	now := scrape.Gather(d.metrics)
+	now := metricsclient.Gather(d.metrics)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.samples = keep(d.samples, scrape.SignalsBetween(d.readings[len(d.readings)-1], now), int(history/interval))
+	d.samples = keep(d.samples, metricsclient.SignalsBetween(d.readings[len(d.readings)-1], now), int(history/interval))
 	d.readings = keep(d.readings, now, int(findingsPeriod/interval)+1)
 }
 
@@ -158,7 +158,7 @@ func (d *Dashboard) state() state {
 	d.mu.Lock()
 	readings, samples := d.readings, d.samples
 	d.mu.Unlock()
-	in, recent := d.instance(), scrape.SignalsBetween(readings[0], readings[len(readings)-1])
+	in, recent := d.instance(), metricsclient.SignalsBetween(readings[0], readings[len(readings)-1])
 	s := state{
 		Instance: in, Mode: in.Status.Mode, Findings: findProblems(&in, &recent), Notes: notes(&in, &recent), Panels: plots(&in, samples),
 		Backends: []backend{}, Peers: []peer{}, Times: make([]float64, len(samples)),

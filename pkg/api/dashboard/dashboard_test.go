@@ -10,20 +10,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/breaker"
 )
 
-func healthy() (Instance, scrape.Signals) {
+func healthy() (Instance, metricsclient.Signals) {
 	in := Instance{
 		Admin: "http://admin", Data: "data", Store: "-c file", Regions: []string{"us", "eu"}, Migration: &Migration{},
 		Status: breaker.Status{Mode: breaker.Full, Backends: []breaker.BackendStatus{{Name: "redis", Up: true}}},
 	}
-	return in, scrape.Signals{ // every figure is at its threshold
-		View: scrape.View{
+	return in, metricsclient.Signals{ // every figure is at its threshold
+		View: metricsclient.View{
 			Seconds: 30, Writes: 500, Reads: 500, Errors: 1, LagSeconds: 10, Told: 10,
-			WriteLatency: scrape.Latency{P99: new(100.0)}, ReadLatency: scrape.Latency{P99: new(50.0)},
+			WriteLatency: metricsclient.Latency{P99: new(100.0)}, ReadLatency: metricsclient.Latency{P99: new(50.0)},
 		},
 		CacheReads: 1000, CacheHits: 900, LikesOnly: 100, Repeats: 20, RateLimited: 100, HotItems: 5000, MirrorLag: map[string]float64{"eu": 30},
 	}
@@ -32,40 +32,40 @@ func healthy() (Instance, scrape.Signals) {
 func TestEachFaultGivesOneFinding(t *testing.T) {
 	const doctor, top = "likectl doctor -c file", "likectl top --admin http://admin --data data"
 	for what, c := range map[string]struct {
-		fault  func(*Instance, *scrape.Signals)
+		fault  func(*Instance, *metricsclient.Signals)
 		urgent bool
 		run    string
 	}{
-		"redis is down": {func(in *Instance, s *scrape.Signals) {
+		"redis is down": {func(in *Instance, s *metricsclient.Signals) {
 			in.Status.Backends[0].Up, s.Away, s.CacheHits, s.Told = false, []string{"redis"}, 0, 60 // its consequences are no findings
 		}, false, doctor},
-		"kafka is down": {func(in *Instance, _ *scrape.Signals) {
+		"kafka is down": {func(in *Instance, _ *metricsclient.Signals) {
 			in.Status = breaker.Status{Mode: breaker.ReadOnly, Backends: []breaker.BackendStatus{{Name: "kafka"}}}
 		}, true, doctor},
-		"The spool is full":                       {func(in *Instance, _ *scrape.Signals) { in.Status.Full, in.Status.Spooled = true, 9 }, true, "likectl spool status --data data"},
-		"Writes wait in the spool: 3":             {func(in *Instance, _ *scrape.Signals) { in.Status.Spooled = 3 }, false, "likectl spool status --data data"},
-		"0.2 % of requests fail":                  {func(_ *Instance, s *scrape.Signals) { s.Errors = 2 }, true, doctor},
-		"Counts are 11 s behind the log":          {func(_ *Instance, s *scrape.Signals) { s.LagSeconds = 11 }, true, doctor},
-		"Counts are 12 s behind the log":          {func(_ *Instance, s *scrape.Signals) { s.Told = 12 }, true, doctor},
-		"Writes are slow: P99 is 101 ms":          {func(_ *Instance, s *scrape.Signals) { *s.WriteLatency.P99++ }, false, top},
-		"Reads are slow: P99 is 51 ms":            {func(_ *Instance, s *scrape.Signals) { *s.ReadLatency.P99++ }, false, top},
-		"Only 89 % of counts come from the cache": {func(_ *Instance, s *scrape.Signals) { s.CacheHits -= 10 }, false, doctor},
-		"5001 items are hot":                      {func(_ *Instance, s *scrape.Signals) { s.HotItems++ }, false, top},
-		"21 % of likes are repeats":               {func(_ *Instance, s *scrape.Signals) { s.Repeats++ }, false, top},
-		"11 % of requests are rate-limited":       {func(_ *Instance, s *scrape.Signals) { s.RateLimited = 110 }, false, "likectl config print -c file"},
-		"Nothing has arrived from eu for 31 s":    {func(_ *Instance, s *scrape.Signals) { s.MirrorLag["eu"]++ }, true, "likectl regions -c file"},
-		"Log records left to recount: 7":          {func(_ *Instance, s *scrape.Signals) { s.RecountLeft = 7 }, false, doctor},
+		"The spool is full":                       {func(in *Instance, _ *metricsclient.Signals) { in.Status.Full, in.Status.Spooled = true, 9 }, true, "likectl spool status --data data"},
+		"Writes wait in the spool: 3":             {func(in *Instance, _ *metricsclient.Signals) { in.Status.Spooled = 3 }, false, "likectl spool status --data data"},
+		"0.2 % of requests fail":                  {func(_ *Instance, s *metricsclient.Signals) { s.Errors = 2 }, true, doctor},
+		"Counts are 11 s behind the log":          {func(_ *Instance, s *metricsclient.Signals) { s.LagSeconds = 11 }, true, doctor},
+		"Counts are 12 s behind the log":          {func(_ *Instance, s *metricsclient.Signals) { s.Told = 12 }, true, doctor},
+		"Writes are slow: P99 is 101 ms":          {func(_ *Instance, s *metricsclient.Signals) { *s.WriteLatency.P99++ }, false, top},
+		"Reads are slow: P99 is 51 ms":            {func(_ *Instance, s *metricsclient.Signals) { *s.ReadLatency.P99++ }, false, top},
+		"Only 89 % of counts come from the cache": {func(_ *Instance, s *metricsclient.Signals) { s.CacheHits -= 10 }, false, doctor},
+		"5001 items are hot":                      {func(_ *Instance, s *metricsclient.Signals) { s.HotItems++ }, false, top},
+		"21 % of likes are repeats":               {func(_ *Instance, s *metricsclient.Signals) { s.Repeats++ }, false, top},
+		"11 % of requests are rate-limited":       {func(_ *Instance, s *metricsclient.Signals) { s.RateLimited = 110 }, false, "likectl config print -c file"},
+		"Nothing has arrived from eu for 31 s":    {func(_ *Instance, s *metricsclient.Signals) { s.MirrorLag["eu"]++ }, true, "likectl regions -c file"},
+		"Log records left to recount: 7":          {func(_ *Instance, s *metricsclient.Signals) { s.RecountLeft = 7 }, false, doctor},
 		"Counts may be wrong after a restore or failover": {
-			func(_ *Instance, s *scrape.Signals) { s.RecountIncomplete = true }, true, "likectl reconcile --all --restart --admin http://admin --data data",
+			func(_ *Instance, s *metricsclient.Signals) { s.RecountIncomplete = true }, true, "likectl reconcile --all --restart --admin http://admin --data data",
 		},
 		"Counts differ from those of eu": {
-			func(_ *Instance, s *scrape.Signals) { s.Diverged = map[string]float64{"eu": 1} }, false, "likectl regions verify -c file",
+			func(_ *Instance, s *metricsclient.Signals) { s.Diverged = map[string]float64{"eu": 1} }, false, "likectl regions verify -c file",
 		},
 		"2 % of counters were wrong in the last reconciliation": {
-			func(_ *Instance, s *scrape.Signals) { s.Drift = 0.02 }, true, "likectl reconcile --all --admin http://admin --data data",
+			func(_ *Instance, s *metricsclient.Signals) { s.Drift = 0.02 }, true, "likectl reconcile --all --admin http://admin --data data",
 		},
 		"The migration is not advancing": {
-			func(in *Instance, _ *scrape.Signals) { in.Migration.Stalled = true }, false, "likectl migrate status --admin http://admin --data data",
+			func(in *Instance, _ *metricsclient.Signals) { in.Migration.Stalled = true }, false, "likectl migrate status --admin http://admin --data data",
 		},
 	} {
 		in, s := healthy()

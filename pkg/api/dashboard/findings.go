@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/base/breaker"
 )
 
@@ -27,10 +27,10 @@ const minEvents = 100
 const minMisses = 100
 
 // tooFew reports whether a rate per second amounts to too few events for a ratio or a quantile.
-func tooFew(s *scrape.Signals, rate float64) bool { return rate*s.Seconds < minEvents }
+func tooFew(s *metricsclient.Signals, rate float64) bool { return rate*s.Seconds < minEvents }
 
 // findProblems checks the instance's status and recent metrics for problems. It returns the urgent findings first.
-func findProblems(in *Instance, s *scrape.Signals) []finding {
+func findProblems(in *Instance, s *metricsclient.Signals) []finding {
 	online := fmt.Sprintf("--admin %s --data %s", in.Admin, in.Data)
 	doctor, top := "likectl doctor "+in.Store, "likectl top "+online
 	found := outages(&in.Status, doctor)
@@ -164,11 +164,11 @@ func (f *finding) rank() int {
 // lag returns how far the counts are behind the log, in seconds. An instance without an aggregator knows the lag only
 // from s.Told, which is based on the heartbeats that aggregators write to Redis. While Redis is down, no heartbeats
 // arrive, so s.Told is ignored.
-func lag(s *scrape.Signals) float64 {
+func lag(s *metricsclient.Signals) float64 {
 	if redisDown(s) {
 		return s.LagSeconds
 	}
 	return max(s.LagSeconds, s.Told)
 }
 
-func redisDown(s *scrape.Signals) bool { return slices.Contains(s.Away, "redis") }
+func redisDown(s *metricsclient.Signals) bool { return slices.Contains(s.Away, "redis") }

@@ -3,7 +3,7 @@ package dashboard
 import (
 	"fmt"
 
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 )
 
 // note is a fact that is no known problem, but keeps the page from saying that all is well.
@@ -14,7 +14,7 @@ type note struct {
 
 // notes returns what a healthy migration waits for, and each figure that is beyond its threshold but rests on too few
 // events for a finding.
-func notes(in *Instance, s *scrape.Signals) []note {
+func notes(in *Instance, s *metricsclient.Signals) []note {
 	all := []note{}
 	requests := s.Writes + s.Reads
 	for _, f := range []struct {

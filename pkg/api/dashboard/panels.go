@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 )
 
 // The thresholds of the alert rules in configs/alerts.
@@ -40,46 +40,48 @@ type panel struct {
 // line is one time series in a panel. The value function returns nil if there was nothing to measure.
 type line struct {
 	label string
-	value func(*scrape.Signals) *float64
+	value func(*metricsclient.Signals) *float64
 }
 
-func one(value func(*scrape.Signals) *float64) []line { return []line{{"", value}} }
+func one(value func(*metricsclient.Signals) *float64) []line { return []line{{"", value}} }
 
-func quantiles(of func(*scrape.Signals) scrape.Latency) []line {
+func quantiles(of func(*metricsclient.Signals) metricsclient.Latency) []line {
 	return []line{
-		{"P99", func(s *scrape.Signals) *float64 { return of(s).P99 }},
-		{"P50", func(s *scrape.Signals) *float64 { return of(s).P50 }},
+		{"P99", func(s *metricsclient.Signals) *float64 { return of(s).P99 }},
+		{"P50", func(s *metricsclient.Signals) *float64 { return of(s).P50 }},
 	}
 }
 
 // panels defines the page's panels, in display order. The Grafana dashboard in
 // configs/grafana/likectl.json has the same panels.
 var panels = []panel{
-	{"Likes", perSecond, 0, 1, one(func(s *scrape.Signals) *float64 { return &s.Likes })},
-	{"Reads", perSecond, 0, 1, one(func(s *scrape.Signals) *float64 { return &s.Reads })},
+	{"Likes", perSecond, 0, 1, one(func(s *metricsclient.Signals) *float64 { return &s.Likes })},
+	{"Reads", perSecond, 0, 1, one(func(s *metricsclient.Signals) *float64 { return &s.Reads })},
 	{"Error rate", "%", maxErrorPercent, 1, one(errorPercent)},
 	{"Kafka lag", "s", maxLag, 3, []line{
-		{"log", func(s *scrape.Signals) *float64 { return &s.LagSeconds }},
-		{"heartbeat", func(s *scrape.Signals) *float64 { return &s.Told }},
+		{"log", func(s *metricsclient.Signals) *float64 { return &s.LagSeconds }},
+		{"heartbeat", func(s *metricsclient.Signals) *float64 { return &s.Told }},
 	}},
-	{"Write latency", "ms", maxWriteP99, 1, quantiles(func(s *scrape.Signals) scrape.Latency { return s.WriteLatency })},
-	{"Read latency", "ms", maxReadP99, 1, quantiles(func(s *scrape.Signals) scrape.Latency { return s.ReadLatency })},
+	{"Write latency", "ms", maxWriteP99, 1, quantiles(func(s *metricsclient.Signals) metricsclient.Latency { return s.WriteLatency })},
+	{"Read latency", "ms", maxReadP99, 1, quantiles(func(s *metricsclient.Signals) metricsclient.Latency { return s.ReadLatency })},
 	{"Cache hit rate", "%", minHitPercent, 2, one(hitPercent)},
-	{"Spooled writes", "", 0, 2, one(func(s *scrape.Signals) *float64 { return &s.Spooled })},
-	{"Hot items", "", maxHotItems, 1, one(func(s *scrape.Signals) *float64 { return &s.HotItems })},
-	{"Counter drift", "%", maxDriftPercent, 1, one(func(s *scrape.Signals) *float64 { return new(100 * s.Drift) })},
+	{"Spooled writes", "", 0, 2, one(func(s *metricsclient.Signals) *float64 { return &s.Spooled })},
+	{"Hot items", "", maxHotItems, 1, one(func(s *metricsclient.Signals) *float64 { return &s.HotItems })},
+	{"Counter drift", "%", maxDriftPercent, 1, one(func(s *metricsclient.Signals) *float64 { return new(100 * s.Drift) })},
 	{"Repeated likes", "%", maxRepeatPercent, 1, one(repeatPercent)},
-	{"Rate limit hits", perSecond, 0, 1, one(func(s *scrape.Signals) *float64 { return &s.RateLimited })},
+	{"Rate limit hits", perSecond, 0, 1, one(func(s *metricsclient.Signals) *float64 { return &s.RateLimited })},
 	{changesPanel, "s", maxChangesLag, 1, []line{
-		{"webhooks", func(s *scrape.Signals) *float64 { return &s.WebhookLag }},
-		{"feed", func(s *scrape.Signals) *float64 { return &s.ChangesLag }},
+		{"webhooks", func(s *metricsclient.Signals) *float64 { return &s.WebhookLag }},
+		{"feed", func(s *metricsclient.Signals) *float64 { return &s.ChangesLag }},
 	}},
 }
 
-func errorPercent(s *scrape.Signals) *float64  { return percent(s.Errors, s.Writes+s.Reads) }
-func hitPercent(s *scrape.Signals) *float64    { return percent(s.CacheHits, s.CacheReads) }
-func missPercent(s *scrape.Signals) *float64   { return percent(s.CacheReads-s.CacheHits, s.CacheReads) }
-func repeatPercent(s *scrape.Signals) *float64 { return percent(s.Repeats, s.LikesOnly) }
+func errorPercent(s *metricsclient.Signals) *float64 { return percent(s.Errors, s.Writes+s.Reads) }
+func hitPercent(s *metricsclient.Signals) *float64   { return percent(s.CacheHits, s.CacheReads) }
+func missPercent(s *metricsclient.Signals) *float64 {
+	return percent(s.CacheReads-s.CacheHits, s.CacheReads)
+}
+func repeatPercent(s *metricsclient.Signals) *float64 { return percent(s.Repeats, s.LikesOnly) }
 
 func percent(part, whole float64) *float64 {
 	if whole == 0 {
@@ -101,7 +103,7 @@ type series struct {
 	Values []*float64 `json:"values"`
 }
 
-func plots(in *Instance, samples []scrape.Signals) []plot {
+func plots(in *Instance, samples []metricsclient.Signals) []plot {
 	all := make([]plot, len(panels))
 	for i, p := range panels {
 		all[i].panel = p

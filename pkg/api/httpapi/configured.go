@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore/profile"
 )
@@ -30,8 +30,8 @@ func CountersOf(cs profile.Counters) (all []Counter) {
 }
 
 // ScoresOf returns the scores of the counters, for the top lists.
-func ScoresOf(cs []Counter) top.Scores {
-	scores := top.Scores{}
+func ScoresOf(cs []Counter) toplists.Scores {
+	scores := toplists.Scores{}
 	for _, name := range counters(cs).scored() {
 		weights := counters(cs).weights(name)
 		scores[weights.Counter()] = weights
@@ -40,8 +40,8 @@ func ScoresOf(cs []Counter) top.Scores {
 }
 
 // weights returns the weights of a score. It is empty for any other name.
-func (cs counters) weights(score string) top.Weights {
-	weights := top.Weights{}
+func (cs counters) weights(score string) toplists.Weights {
+	weights := toplists.Weights{}
 	for _, c := range cs {
 		if c.Weight != 0 && c.score() == score {
 			weights[c.Counter] = int64(c.Weight)

@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/changes"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -18,13 +18,13 @@ import (
 // if its function is nil.
 type Activity struct {
 	Changes  func(ctx context.Context, cursor string, limit int) (changes.Page, error)
-	Top      func(context.Context, top.Query) (top.List, error)
+	Top      func(context.Context, toplists.Query) (toplists.List, error)
 	Followed func(context.Context, likes.Counter, likes.UserID, []likes.Item) (found []likes.Member, partial bool, err error)
 	// Draining reports whether long polls have to end. It may be nil.
 	Draining func() bool
 	// FilteredChanges serves the requests to /v1/changes that name counters or causes.
 	FilteredChanges func(ctx context.Context, cursor string, limit int, only *changes.Filter) (changes.Page, error)
-	History         func(ctx context.Context, key store.Key, days int) ([]top.DayCount, error)
+	History         func(ctx context.Context, key store.Key, days int) ([]toplists.DayCount, error)
 	// Topic lets /v1/items show a topic that the request did not set. It may be nil.
 	Topic func(context.Context, likes.Item) (string, error)
 }

@@ -10,7 +10,7 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/changes"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/testcontainers/support/bubbletest"
@@ -29,11 +29,11 @@ func someActivity() Activity {
 			}
 			return page, nil
 		},
-		Top: func(context.Context, top.Query) (top.List, error) {
-			return top.List{Items: []top.Item{{ID: 1, Count: 30}, {ID: 2, Count: 20}, {ID: 3, Count: 10}}, Since: time.Now().UTC()}, nil
+		Top: func(context.Context, toplists.Query) (toplists.List, error) {
+			return toplists.List{Items: []toplists.Item{{ID: 1, Count: 30}, {ID: 2, Count: 20}, {ID: 3, Count: 10}}, Since: time.Now().UTC()}, nil
 		},
-		History: func(context.Context, store.Key, int) ([]top.DayCount, error) {
-			return []top.DayCount{{Date: time.Now().UTC(), Count: 30}}, nil
+		History: func(context.Context, store.Key, int) ([]toplists.DayCount, error) {
+			return []toplists.DayCount{{Date: time.Now().UTC(), Count: 30}}, nil
 		},
 		Followed: func(_ context.Context, _ likes.Counter, _ likes.UserID, items []likes.Item) (found []likes.Member, _ bool, _ error) {
 			for _, item := range items {

@@ -6,7 +6,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/serving/followed"
+	"likectl/pkg/serving/followedlikers"
 )
 
 // followedLikers answers GET /v1/followed_likers.
@@ -15,8 +15,8 @@ func (a *API) followedLikers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if len(body.items) > followed.MaxItems {
-		return likes.Errorf(likes.ErrInvalid, "item_ids: want 1 to %d ids", followed.MaxItems)
+	if len(body.items) > followedlikers.MaxItems {
+		return likes.Errorf(likes.ErrInvalid, "item_ids: want 1 to %d ids", followedlikers.MaxItems)
 	}
 	user, err := c.actor(body.user)
 	if err != nil {

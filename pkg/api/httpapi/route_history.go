@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/access/visibility"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/store"
 )
 
@@ -24,7 +24,7 @@ func (a *API) history(ctx context.Context, c *call) error {
 	if key.Counter, err = q.counterOrScore(); err != nil {
 		return err
 	}
-	dayCount, err := q.number("days", 1, top.MaxDays, defaultDays)
+	dayCount, err := q.number("days", 1, toplists.MaxDays, defaultDays)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/access/visibility"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/page"
@@ -32,7 +32,7 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	offset, err := q.number("offset", 0, top.Depth, 0)
+	offset, err := q.number("offset", 0, toplists.Depth, 0)
 	if err != nil {
 		return err
 	}
@@ -73,14 +73,14 @@ func (a *API) top(ctx context.Context, c *call) error {
 	}
 	shown = shown[min(offset, len(shown)):]
 	if !which.Trending {
-		slices.SortFunc(shown, top.Item.Compare)
+		slices.SortFunc(shown, toplists.Item.Compare)
 	}
 
 	var body topList
 	for _, item := range shown {
 		body.Items = append(body.Items, rankedItem{ItemID: c.itemText(item.ID), ItemType: a.cfg.Types.Name(which.Type), Count: item.Count})
 	}
-	if which.Window != top.AllTime {
+	if which.Window != toplists.AllTime {
 		body.Since = new(list.Since.UTC())
 	}
 	c.respond(&body)
@@ -117,15 +117,15 @@ func (c *call) findOwner(ctx context.Context, viewer, owner likes.UserID) (likes
 
 // explainWait tells the client why a list is not ready. The texts of other server errors are only logged.
 func explainWait(err error) error {
-	if errors.Is(err, top.ErrFilling) || errors.Is(err, top.ErrRanking) {
+	if errors.Is(err, toplists.ErrFilling) || errors.Is(err, toplists.ErrRanking) {
 		return &problemError{kind: likes.ErrUnavailable, detail: err.Error()}
 	}
 	return err
 }
 
 // top parses the parameters that select a top list.
-func (q *query) top(types *likes.ItemTypes) (which top.Query, err error) {
-	which.Window = top.AllTime
+func (q *query) top(types *likes.ItemTypes) (which toplists.Query, err error) {
+	which.Window = toplists.AllTime
 	if which.Type, err = q.itemType(types); err != nil {
 		return which, err
 	}
@@ -134,15 +134,15 @@ func (q *query) top(types *likes.ItemTypes) (which top.Query, err error) {
 	}
 
 	if name, ok := q.get("window"); ok {
-		if which.Window, ok = top.ParseWindow(name); !ok {
+		if which.Window, ok = toplists.ParseWindow(name); !ok {
 			return which, likes.Errorf(likes.ErrInvalid, "window: want all, 1h, 24h, 7d, 30d or 365d")
 		}
 	}
 	switch order, given := q.get("order"); {
-	case order == "trending" && which.Window > top.AllTime:
+	case order == "trending" && which.Window > toplists.AllTime:
 		return which, likes.Errorf(likes.ErrInvalid, "order: trending needs a window of 1h, 24h or 7d")
 	case order == "trending":
-		which.Trending, which.Window = true, min(which.Window, top.Week)
+		which.Trending, which.Window = true, min(which.Window, toplists.Week)
 	case given && order != "count":
 		return which, likes.Errorf(likes.ErrInvalid, "order: want count or trending")
 	}
@@ -180,7 +180,7 @@ func (q *query) counterOrScore() (likes.Counter, error) {
 
 // firstShown returns the first n ranked items whose counts the viewer may see. It checks them in growing batches, because
 // the first batch is usually enough.
-func (c *call) firstShown(ctx context.Context, viewer likes.UserID, which top.Query, ranked []top.Item, n int) (shown []top.Item, err error) {
+func (c *call) firstShown(ctx context.Context, viewer likes.UserID, which toplists.Query, ranked []toplists.Item, n int) (shown []toplists.Item, err error) {
 	for batch := n; len(ranked) > 0 && len(shown) < n; batch *= 4 {
 		batch = min(batch, len(ranked), likes.MaxRead)
 		shown, err = c.appendShown(ctx, shown, viewer, which, ranked[:batch])
@@ -194,7 +194,7 @@ func (c *call) firstShown(ctx context.Context, viewer likes.UserID, which top.Qu
 
 // appendShown appends the items whose counts the viewer may see. It omits the other items, because their
 // rank would reveal their count.
-func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.UserID, which top.Query, ranked []top.Item) ([]top.Item, error) {
+func (c *call) appendShown(ctx context.Context, shown []toplists.Item, viewer likes.UserID, which toplists.Query, ranked []toplists.Item) ([]toplists.Item, error) {
 	members := make([]likes.Member, len(ranked))
 	counts := make(map[likes.ItemID]int64, len(ranked))
 	for i, r := range ranked {
@@ -211,11 +211,11 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 	}
 
 	// For an all-time list, read the current counts too, so that they match those of /v1/count.
-	var weights top.Weights
-	if which.Window == top.AllTime {
+	var weights toplists.Weights
+	if which.Window == toplists.AllTime {
 		weights = ScoresOf(c.api.cfg.Counters)[which.Counter]
 		if weights == nil {
-			weights = top.Weights{which.Counter: 1}
+			weights = toplists.Weights{which.Counter: 1}
 		}
 	}
 	parts := slices.Sorted(maps.Keys(weights))
@@ -237,7 +237,7 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 			}
 		}
 		if count > 0 {
-			shown = append(shown, top.Item{ID: item.ID, Count: count})
+			shown = append(shown, toplists.Item{ID: item.ID, Count: count})
 		}
 	}
 	return shown, nil

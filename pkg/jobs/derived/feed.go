@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -28,7 +28,7 @@ func (r *Region) voidEvents(ctx context.Context, counts []store.Key) error {
 }
 
 func (r *Region) unrank(ctx context.Context, counts []store.Key) error {
-	return top.Forget(ctx, r.Databases[0], among(counts))
+	return toplists.Forget(ctx, r.Databases[0], among(counts))
 }
 
 func among(counts []store.Key) func(likes.ItemID) bool {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"likectl/pkg/access/visibility"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -145,7 +145,7 @@ func (s Stores) dailyCounts(ctx context.Context, k store.Key, days int) (_ []Day
 	if err != nil {
 		return nil, err.Error()
 	}
-	return tables.Map(counts, func(d top.DayCount) Day { return Day{d.Date.Format(time.DateOnly), d.Count} }), ""
+	return tables.Map(counts, func(d toplists.DayCount) Day { return Day{d.Date.Format(time.DateOnly), d.Count} }), ""
 }
 
 func (s Stores) addLikers(ctx context.Context, index listing.ByTime, k store.Key, to *newest) error {

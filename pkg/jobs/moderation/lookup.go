@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -34,8 +34,8 @@ func (q Query) check() error {
 	if q.Limit < 1 || q.Limit > likes.MaxRead {
 		return likes.Errorf(likes.ErrInvalid, "limit is %d, want 1 to %d", q.Limit, likes.MaxRead)
 	}
-	if q.Days < 0 || q.Days > top.MaxDays {
-		return likes.Errorf(likes.ErrInvalid, "days is %d, want 1 to %d", q.Days, top.MaxDays)
+	if q.Days < 0 || q.Days > toplists.MaxDays {
+		return likes.Errorf(likes.ErrInvalid, "days is %d, want 1 to %d", q.Days, toplists.MaxDays)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"context"
 	"strings"
 
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -35,7 +35,7 @@ type Stores struct {
 	Merged  func(context.Context, []likes.Item) (map[likes.Item][]likes.Item, error)
 	Topic   func(context.Context, likes.Item) (string, error)
 	// History is nil without the top lists.
-	History func(ctx context.Context, key store.Key, days int) ([]top.DayCount, error)
+	History func(ctx context.Context, key store.Key, days int) ([]toplists.DayCount, error)
 	// ByTime is nil without an index of likers by time.
 	ByTime func(context.Context) (listing.ByTime, error)
 }

@@ -15,14 +15,14 @@ import (
 	"likectl/pkg/base/clock"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/changes"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/config/defaults"
 	"likectl/pkg/ids"
 	"likectl/pkg/jobs/erase"
 	"likectl/pkg/jobs/itemmerge"
 	"likectl/pkg/likectl/internal/backend"
 	"likectl/pkg/likes"
-	"likectl/pkg/serving/followed"
+	"likectl/pkg/serving/followedlikers"
 	"likectl/pkg/serving/writepath"
 	"likectl/pkg/serving/writerules"
 	"likectl/pkg/store"
@@ -133,12 +133,12 @@ func (w *wiring) startFeed(ctx context.Context) error {
 	}
 
 	if w.options.Top {
-		lists := top.New(feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
+		lists := toplists.New(feed, func(context.Context) (toplists.Stores, error) { return toplists.Stores{}, nil })
 		lists.Scores, lists.Owners, lists.Registered = httpapi.ScoresOf(w.http.Counters), w.Store, w.profile.Policy.Registered
 		w.opened.Go(ctx, "top lists", lists.Run)
 		w.http.Top, w.http.History, w.http.Topic = lists.Read, lists.History, lists.Topic
 	} else {
-		w.opened.Go(ctx, "unused top lists", func(ctx context.Context) { top.RemoveIfUnused(ctx, feed) })
+		w.opened.Go(ctx, "unused top lists", func(ctx context.Context) { toplists.RemoveIfUnused(ctx, feed) })
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (w *wiring) startAPI(context.Context) (err error) {
 	}
 	c.Rates = httpapi.RatesOf(limiters, proxies, nil)
 	databases := func() tables.Databases { return tables.Databases{Stores: []tables.Store{w.Store.Tables()}} }
-	c.Followed = followed.Finder{Databases: databases, Edges: w.Store, Catalog: w.Store}.Find
+	c.Followed = followedlikers.Finder{Databases: databases, Edges: w.Store, Catalog: w.Store}.Find
 	c.MergeTargets = catalog{w.Store}.merges().Targets
 	c.Draining = func() bool { return w.stopped.Load() != nil }
 	c.Catalog = catalog{w.Store}

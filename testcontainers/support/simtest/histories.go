@@ -10,13 +10,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// Histories makes a simulated database a usersets.HistoryReader, to which two edges are a long history.
+// Histories makes a simulated database a reactioncache.HistoryReader, to which two edges are a long history.
 type Histories struct{ store.SetSource }
 
-// IndexedByItem implements usersets.HistoryReader.
+// IndexedByItem implements reactioncache.HistoryReader.
 func (Histories) IndexedByItem(context.Context) bool { return true }
 
-// UsersEdges implements usersets.BulkReader.
+// UsersEdges implements reactioncache.BulkReader.
 func (h Histories) UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, _ []bool) (err error) {
 	for i := 0; i < len(users) && err == nil; i++ {
 		out[i], err = h.UserEdges(ctx, users[i], limit)
@@ -24,7 +24,7 @@ func (h Histories) UsersEdges(ctx context.Context, users []likes.UserID, limit i
 	return err
 }
 
-// ShortHistories implements usersets.HistoryReader.
+// ShortHistories implements reactioncache.HistoryReader.
 func (h Histories) ShortHistories(ctx context.Context, users []likes.UserID, _ int, out [][]store.SlotEdge, erased, long []bool) error {
 	err := h.UsersEdges(ctx, users, 2, out, erased)
 	for i := range users {
@@ -36,7 +36,7 @@ func (h Histories) ShortHistories(ctx context.Context, users []likes.UserID, _ i
 	return err
 }
 
-// UserItems implements usersets.HistoryReader.
+// UserItems implements reactioncache.HistoryReader.
 func (h Histories) UserItems(ctx context.Context, user likes.UserID, after likes.Item, limit int) ([]likes.Item, error) {
 	inIndex := func(a, b likes.Item) int { return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(b.ID, a.ID)) }
 	edges, err := h.UserEdges(ctx, user, math.MaxInt)

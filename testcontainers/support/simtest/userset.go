@@ -95,7 +95,7 @@ func (c Sets) change(do func(*Master)) error {
 // NotedSets is [Sets] in which a set survives its user's writes.
 type NotedSets struct{ Sets }
 
-// TakeSets implements usersets.Editor.
+// TakeSets implements reactioncache.Editor.
 func (c NotedSets) TakeSets(_ context.Context, users []likes.UserID, lease store.LeaseID, out []store.CachedSet) {
 	for i, user := range users {
 		var old SetEntry
@@ -110,14 +110,14 @@ func (c NotedSets) TakeSets(_ context.Context, users []likes.UserID, lease store
 
 func (e SetEntry) lasting() bool { return e.data != "" && time.Until(e.until) > short }
 
-// PutSets implements usersets.Editor.
+// PutSets implements reactioncache.Editor.
 func (c NotedSets) PutSets(ctx context.Context, users []likes.UserID, lease store.LeaseID, data []string, out []error) {
 	for i, user := range users {
 		out[i] = c.PutSet(ctx, user, lease, data[i])
 	}
 }
 
-// NoteInSets implements usersets.Editor.
+// NoteInSets implements reactioncache.Editor.
 func (c NotedSets) NoteInSets(_ context.Context, users []likes.UserID, notes []string, out []error) {
 	for i, user := range users {
 		out[i] = c.reachNode(int64(user))

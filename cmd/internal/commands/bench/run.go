@@ -17,7 +17,7 @@ import (
 	"likectl/cmd/internal/cli"
 	"likectl/cmd/internal/service"
 	"likectl/pkg/access/auth"
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/client"
@@ -220,7 +220,7 @@ func connect(ctx context.Context, o Options, runs int) (c bench.Config, end func
 
 	c.Admin = admin
 	c.ItemNumber = itemType
-	c.Metrics = scrape.NewClient(o.Admin)
+	c.Metrics = metricsclient.NewClient(o.Admin)
 	build := telemetry.ReadBuild()
 	c.Version = build.Version + " " + build.Revision
 

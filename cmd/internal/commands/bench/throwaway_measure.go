@@ -13,7 +13,7 @@ import (
 	"likectl/cmd/internal/service"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/api/adminapi"
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/api/telemetry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -86,7 +86,7 @@ func (s *throwaway) connect(c *bench.Config) (disconnect func(), err error) {
 		return nil, err
 	}
 	c.Admin = admin
-	c.Metrics = scrape.NewClient(s.AdminURL)
+	c.Metrics = metricsclient.NewClient(s.AdminURL)
 	c.Watch = map[string]int{"likectl": s.cmd.Process.Pid}
 	return func() {
 		c.Metrics.Close()

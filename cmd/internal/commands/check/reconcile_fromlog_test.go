@@ -21,7 +21,7 @@ import (
 	"likectl/cmd/internal/cli"
 	"likectl/cmd/internal/server"
 	"likectl/cmd/internal/service"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/base/pace"
 	"likectl/pkg/base/retry"
@@ -397,7 +397,7 @@ func TestFromLogFollowsAMigration(t *testing.T) {
 	s.start()
 	s.stop()
 	record := fmt.Appendf(nil, `{"step":"finished","route":[{"tier":2,"embedded":true},{"tier":3,"embedded":true,"topic":%q}]}`, cfg.Kafka.Topic)
-	require.NoError(t, os.WriteFile(tiermove.RecordIn(cfg.Data), record, 0o600))
+	require.NoError(t, os.WriteFile(planner.RecordIn(cfg.Data), record, 0o600))
 	_, _, err := execute(t, "--from-log", "--data", cfg.Data)
 	require.NoError(t, err)
 }

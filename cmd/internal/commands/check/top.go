@@ -14,7 +14,7 @@ import (
 
 	"likectl/cmd/internal/cli"
 	"likectl/cmd/internal/service"
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
 )
@@ -86,7 +86,7 @@ Latencies are interpolated from histogram buckets, up to a maximum of 5 s.`,
 // runTop prints the server's metrics once per interval until ctx ends. It returns an error if the first request for the
 // metrics fails. If a later request fails, runTop prints the error and continues, unless o.Once is set.
 func runTop(ctx context.Context, w io.Writer, o topOptions) error {
-	client := scrape.NewClient(o.Admin)
+	client := metricsclient.NewClient(o.Admin)
 	defer client.Close()
 	previous, err := client.Read(ctx)
 	if err != nil {
@@ -115,7 +115,7 @@ func runTop(ctx context.Context, w io.Writer, o topOptions) error {
 		case err != nil:
 			err = p.printError(err)
 		default:
-			v := view{View: scrape.Between(previous, current)}
+			v := view{View: metricsclient.Between(previous, current)}
 			if p.hot() {
 				v.addHot(ctx, o.Target)
 			}
@@ -162,7 +162,7 @@ func (p *topPrinter) view(v view) error {
 	return err
 }
 
-func (p *topPrinter) line(v scrape.View) error {
+func (p *topPrinter) line(v metricsclient.View) error {
 	if p.n%headerEvery == 0 {
 		_, err := fmt.Fprintf(p.w, topRow, "TIME", "LIKES/S", "REPLAYS/S", "WRITES/S", "P50 ms", "P99 ms", "READS/S", "P50 ms", "P99 ms",
 			"ERR/S", "REFUSED/S", "COMMITS/S", "BATCH", "QUEUED", "SPOOLED", "LAG", "MODE", "AWAY")
@@ -194,8 +194,8 @@ func (p *topPrinter) printError(err error) error {
 }
 
 // screen formats the full-screen view for a terminal.
-func screen(admin string, v scrape.View) string {
-	line := func(name, perSecond string, l scrape.Latency) string {
+func screen(admin string, v metricsclient.View) string {
+	line := func(name, perSecond string, l metricsclient.Latency) string {
 		return fmt.Sprintf("  %-8s %10s/s   p50 %8s ms   p99 %8s ms\n", name, perSecond, optional(l.P50), optional(l.P99))
 	}
 	return fmt.Sprintf("likectl %s  %s UTC, over %.1f s; Ctrl-C to quit\n\n", admin, v.At.Format(time.TimeOnly), v.Seconds) +
@@ -213,7 +213,7 @@ func screen(admin string, v scrape.View) string {
 }
 
 // downBackends lists the backends that are down, or returns "-".
-func downBackends(v scrape.View) string {
+func downBackends(v metricsclient.View) string {
 	if len(v.Away) == 0 {
 		return "-"
 	}

@@ -8,7 +8,7 @@ import (
 	"likectl/cmd/internal/cli"
 	"likectl/cmd/internal/service"
 	"likectl/pkg/api/adminapi"
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 )
 
 // hotShown is the maximum number of hot items to display.
@@ -16,7 +16,7 @@ const hotShown = 10
 
 // view is the output for one interval.
 type view struct {
-	scrape.View
+	metricsclient.View
 	// Hot lists the most written items. If they could not be fetched, it is nil and HotError gives the reason.
 	Hot      []adminapi.HotItem `json:"hot_items"`
 	HotError string             `json:"hot_items_error,omitempty"`

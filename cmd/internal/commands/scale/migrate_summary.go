@@ -7,7 +7,7 @@ import (
 
 	"likectl/cmd/internal/cli"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 )
 
 // summary describes a migration that has ended.
@@ -25,7 +25,7 @@ func summary(s *migrate.Status, o migrateOptions) string {
 		b.WriteString(paragraph(text))
 	}
 	// Someone who asks for the status with the new configuration knows where it is.
-	switched := o.Request.Action == migrate.ActionStatus && tiermove.Matches(o.Config, r, r.Side(migrate.Target))
+	switched := o.Request.Action == migrate.ActionStatus && planner.Matches(o.Config, r, r.Side(migrate.Target))
 	if finished && !switched {
 		b.WriteString(paragraph(nextStart(r.Side(migrate.Target), len(s.Instances) > 0)))
 	}
@@ -34,7 +34,7 @@ func summary(s *migrate.Status, o migrateOptions) string {
 
 // nextStart says how to start the service after a migration.
 func nextStart(side migrate.Side, running bool) string {
-	advice := tiermove.RestartAdvice(side)
+	advice := planner.RestartAdvice(side)
 	if side.Embedded && side.File == "" {
 		advice = "start likectl with the same file and variables as before, and without --tier"
 	}

@@ -16,7 +16,7 @@ import (
 	"likectl/benchmarks/capacity"
 	"likectl/cmd/internal/cli"
 	"likectl/cmd/internal/service"
-	"likectl/pkg/api/scrape"
+	"likectl/pkg/api/metricsclient"
 	"likectl/pkg/base/retry"
 	"likectl/tiers"
 )
@@ -64,7 +64,7 @@ Run it at the peak of your load. During an outage it gives no advice, and exits 
 }
 
 func observe(ctx context.Context, admin string, window time.Duration) (*capacity.Observation, error) {
-	client := scrape.NewClient(admin)
+	client := metricsclient.NewClient(admin)
 	defer client.Close()
 	old, err := client.Read(ctx)
 	if err != nil {
@@ -77,7 +77,7 @@ func observe(ctx context.Context, admin string, window time.Duration) (*capacity
 	if err != nil {
 		return nil, err
 	}
-	o := &capacity.Observation{Before: scrape.SignalsBetween(old, old), Now: scrape.SignalsBetween(old, now)}
+	o := &capacity.Observation{Before: metricsclient.SignalsBetween(old, old), Now: metricsclient.SignalsBetween(old, now)}
 	if down := slices.Concat(o.Before.Away, o.Now.Away); len(down) > 0 {
 		return nil, fmt.Errorf("no advice: %s is down, so the figures say nothing about capacity; run `likectl ready --admin %s`", down[0], admin)
 	}
@@ -100,11 +100,11 @@ func hottest(ctx context.Context, at service.Target) *float64 {
 	}
 }
 
-func printAdvice(w io.Writer, output cli.Output, a *capacity.Advice, s *scrape.Signals) error {
+func printAdvice(w io.Writer, output cli.Output, a *capacity.Advice, s *metricsclient.Signals) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(struct {
 			*capacity.Advice
-			Observed scrape.View `json:"observed"`
+			Observed metricsclient.View `json:"observed"`
 		}{a, s.View})
 	}
 	var b strings.Builder

@@ -7,7 +7,7 @@ import (
 
 	"likectl/cmd/internal/service"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/sqlstore/profile"
 	"likectl/pkg/store/sqlstore/tables"
@@ -23,7 +23,7 @@ func (h *Host) crossStore(r *migrate.Record) (migrate.Move, error) {
 		return nil, fmt.Errorf("%v is not open", r.Side(r.Serving().Other()))
 	}
 	return migrate.NewCrossStore(r, serving.Databases.Tables()[0], standby, func(ctx context.Context, f func(tables.Store) error) error {
-		cfg, err := tiermove.Config(h.Config, r, r.Side(migrate.Target))
+		cfg, err := planner.Config(h.Config, r, r.Side(migrate.Target))
 		if err != nil {
 			return err
 		}

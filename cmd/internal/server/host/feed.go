@@ -7,7 +7,7 @@ import (
 	"likectl/cmd/internal/service"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
-	"likectl/pkg/changes/top"
+	"likectl/pkg/changes/toplists"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore/outbox"
@@ -91,6 +91,6 @@ func (s *Stack) startFeed(ctx context.Context) {
 	if service.Ranks(s.host.Config) {
 		s.Workers.Go(ctx, "top lists", s.Assembly.ChangeFeed().NewLists(s.Feed).Run)
 	} else if service.RecordsChanges(s.host.Config) {
-		s.Workers.Go(ctx, "unused top lists", func(ctx context.Context) { top.RemoveIfUnused(ctx, s.Feed) })
+		s.Workers.Go(ctx, "unused top lists", func(ctx context.Context) { toplists.RemoveIfUnused(ctx, s.Feed) })
 	}
 }

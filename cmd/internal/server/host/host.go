@@ -12,7 +12,7 @@ import (
 
 	"likectl/cmd/internal/service"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/base/retry"
@@ -78,7 +78,7 @@ func (h *Host) Describe() migrate.Member {
 // Follow implements [migrate.Host].
 func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	h.Serving().Assembly.Migration.Follow(&r)
-	wanted := tiermove.OpenSides(h.Config, &r)
+	wanted := planner.OpenSides(h.Config, &r)
 	h.closeUnwanted(ctx, wanted)
 	serving, err := h.open(ctx, &r, wanted[0])
 	if err != nil {
@@ -92,7 +92,7 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	if err := h.takeOver(ctx, &r, serving); err != nil {
 		return err
 	}
-	serving.Assembly.Tier.SetRole(tiermove.Role(&r))
+	serving.Assembly.Tier.SetRole(planner.Role(&r))
 	if err := h.serve(ctx, serving); err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (h *Host) Move(r migrate.Record) (migrate.Move, error) {
 	if r.Exclusive() {
 		return h.crossStore(&r)
 	}
-	open := tables.Map(h.stacks, func(s *Stack) *tiermove.Tier { return s.Assembly.AsSide() })
+	open := tables.Map(h.stacks, func(s *Stack) *planner.Tier { return s.Assembly.AsSide() })
 	return h.Serving().Assembly.AsSide().Move(h.Config, &r, open), nil
 }
 
@@ -222,7 +222,7 @@ func (h *Host) open(ctx context.Context, r *migrate.Record, side migrate.Side) (
 }
 
 func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Side) (*Stack, error) {
-	cfg, err := tiermove.Checked(h.Config, r, side)
+	cfg, err := planner.Checked(h.Config, r, side)
 	if err != nil {
 		return nil, err
 	}
@@ -233,7 +233,7 @@ func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 	// A move between SQLite and Postgres copies the item types, so that move does not register them here.
 	a, err := serving.OpenSide(ctx, cfg, side, service.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()})
 	if err == nil && side.Embedded == serving.Migration.Side.Embedded {
-		a, err = a.OrClose(ctx, tiermove.CheckSameService(ctx, a.Migration.Registry, r))
+		a, err = a.OrClose(ctx, planner.CheckSameService(ctx, a.Migration.Registry, r))
 	}
 	if err != nil {
 		return nil, err

@@ -7,7 +7,7 @@ import (
 
 	"likectl/cmd/internal/service"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/usageerr"
@@ -44,7 +44,7 @@ func (h *Host) Migrate(ctx context.Context, q migrate.Request) (migrate.Status, 
 	if q.Execute {
 		defer h.Node.Wake()
 	}
-	return tiermove.Control(h.Config, registry{h}, h.Serving().Assembly.AsSide()).Do(ctx, q)
+	return planner.Control(h.Config, registry{h}, h.Serving().Assembly.AsSide()).Do(ctx, q)
 }
 
 // StandIn lets a command carry out a migration itself if no instance is registered, and reports whether that is the case.
@@ -56,7 +56,7 @@ func StandIn(ctx context.Context, cfg config.Config, svc *service.Service) (alon
 	}
 	status, err := svc.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
 	if err == nil && len(status.Instances) > 0 && status.Record.Active() && migrate.CrossesStores(status.Record.Route) {
-		err = usageerr.Mark(tiermove.NeedsAdmin(cfg))
+		err = usageerr.Mark(planner.NeedsAdmin(cfg))
 	}
 	if err != nil || len(status.Instances) > 0 {
 		return false, err

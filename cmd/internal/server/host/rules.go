@@ -5,7 +5,7 @@ import (
 
 	"likectl/cmd/internal/service"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/store/sqlstore/profile"
 )
@@ -17,7 +17,7 @@ func (h *Host) withRules(cfg config.Config, r *migrate.Record, side migrate.Side
 	if !r.IsDestination(side) {
 		return cfg, nil
 	}
-	return tiermove.WithTargetRules(cfg, r, h.Config.Has(config.RoleAPI))
+	return planner.WithTargetRules(cfg, r, h.Config.Has(config.RoleAPI))
 }
 
 // commitRules makes the target's restrictions the service's own, once no rollback is possible.
@@ -29,5 +29,5 @@ func (h *Host) commitRules(ctx context.Context, r *migrate.Record, serving *serv
 	if !r.Active() { // a server may have lifted them since
 		return nil
 	}
-	return profile.Edit(ctx, serving.Databases.Tables()[0], func(p *profile.Profile) { p.Policy = p.Policy.Or(tiermove.AddedPolicy(r)) })
+	return profile.Edit(ctx, serving.Databases.Tables()[0], func(p *profile.Profile) { p.Policy = p.Policy.Or(planner.AddedPolicy(r)) })
 }

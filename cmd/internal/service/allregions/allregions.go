@@ -14,8 +14,8 @@ import (
 
 	"likectl/cmd/internal/service"
 	"likectl/migrate"
+	"likectl/migrate/planner"
 	"likectl/migrate/regionsync"
-	"likectl/migrate/tiermove"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
@@ -109,11 +109,11 @@ func (a *Regions) reachAll(ctx context.Context) {
 func (a *Regions) reach(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
-	cfg, err := tiermove.Region(a.cfg, a.Topology, name)
+	cfg, err := planner.Region(a.cfg, a.Topology, name)
 	if err != nil {
 		return err
 	}
-	r, err := service.OpenStores(ctx, cfg, tiermove.Databases, nil)
+	r, err := service.OpenStores(ctx, cfg, planner.Databases, nil)
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (a *Regions) addStores(ctx context.Context, name string) (*tier5.Stores, er
 	if region == nil {
 		return nil, cmp.Or(a.failed[name], usageerr.Errorf("%q is not one of the regions %v", name, a.Regions))
 	}
-	err := region.AddStores(ctx, tiermove.WithLog)
+	err := region.AddStores(ctx, planner.WithLog)
 	return region.Databases.Region(), err
 }
 

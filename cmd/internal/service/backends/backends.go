@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
@@ -49,7 +49,7 @@ func CloseWithin(ctx context.Context, closeStore func() error) error {
 }
 
 // SchemaUp returns the command that makes the schema for a configuration.
-func SchemaUp(cfg config.Config) string { return tiermove.Command("likectl schema up", cfg) }
+func SchemaUp(cfg config.Config) string { return planner.Command("likectl schema up", cfg) }
 
 // Describe adds the names of the log and the cache to that of the databases.
 func Describe(cfg config.Config, s *tiers.Stores, databases string) string {

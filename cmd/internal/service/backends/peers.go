@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"sync"
 
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
@@ -49,7 +49,7 @@ func (s *Peers) All() []*tier5.Peer { return s.Stores.Regions.Peers() }
 
 // ConfigOf returns the configuration of one of the service's regions.
 func (s *Peers) ConfigOf(name string) (config.Config, error) {
-	return tiermove.Region(*s.Config, s.Stores.Regions.View().Topology, name)
+	return planner.Region(*s.Config, s.Stores.Regions.View().Topology, name)
 }
 
 // LogOf returns another region's log.

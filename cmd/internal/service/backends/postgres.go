@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -132,7 +132,7 @@ func Unreached(cfg config.Config, err error) error {
 		key = "postgres.clusters"
 	}
 	return fmt.Errorf("%w; no like is lost, and nothing was changed; check that the server is running, and check %s and the password (there, in "+
-		"PGPASSWORD or ~/.pgpass): `%s`", err, key, tiermove.Command("likectl doctor", cfg))
+		"PGPASSWORD or ~/.pgpass): `%s`", err, key, planner.Command("likectl doctor", cfg))
 }
 
 // Replicas prepares the replicas that serve reads while their primaries are down. A bad replica never prevents a start.

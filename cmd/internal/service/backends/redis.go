@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/store"
 	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
@@ -34,7 +34,7 @@ func (o *Opener) Cache(ctx context.Context, use RedisUse, substitute string) (*r
 	c.Prefix += use.Side.CachePrefix()
 	cache, err := redis.Open(ctx, c)
 	if err != nil {
-		return nil, fmt.Errorf("%w; check redis.addrs, redis.username and redis.password (LIKECTL_REDIS_PASSWORD): `%s`", err, tiermove.Command("likectl doctor", o.Config))
+		return nil, fmt.Errorf("%w; check redis.addrs, redis.username and redis.password (LIKECTL_REDIS_PASSWORD): `%s`", err, planner.Command("likectl doctor", o.Config))
 	}
 	o.Opened.Push("redis", func(context.Context) error { return cache.Close() })
 	if configured {
@@ -53,7 +53,7 @@ func (o *Opener) Filters(ctx context.Context, use RedisUse) (*redis.Store, error
 	c.Prefix += use.Side.CachePrefix()
 	filters, err := redis.Open(ctx, c)
 	if err != nil {
-		return nil, fmt.Errorf("%w; check redis.filter_addrs and redis.filter_password: `%s`", err, tiermove.Command("likectl doctor", o.Config))
+		return nil, fmt.Errorf("%w; check redis.filter_addrs and redis.filter_password: `%s`", err, planner.Command("likectl doctor", o.Config))
 	}
 	o.Opened.Push("redis of the filters", func(context.Context) error { return filters.Close() })
 	o.watchOwner(ctx, filters, use, nil) // a missing filter only costs reads
@@ -95,7 +95,7 @@ func secretFingerprint(data string) string {
 
 // runsAlone reports whether the store is known to have no other instance.
 func runsAlone(ctx context.Context, first *postgres.Store) bool {
-	return first == nil || Answered(first) && tiermove.RefuseRunning(ctx, first) == nil
+	return first == nil || Answered(first) && planner.RefuseRunning(ctx, first) == nil
 }
 
 // WithRedis connects to a Redis for one task.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/store/kafka"
@@ -46,8 +46,8 @@ func (t ClosedTopic) Log(ctx context.Context, c kafka.Config) (kafka.Config, err
 }
 
 func partitionsOf(ctx context.Context, c kafka.Config) (int, error) {
-	ends, err := tiermove.TopicEnds(ctx, c)
-	if errors.Is(err, tiermove.ErrNoTopic) {
+	ends, err := planner.TopicEnds(ctx, c)
+	if errors.Is(err, planner.ErrNoTopic) {
 		err = usageerr.Errorf("there is no topic %q on the configured brokers", c.Topic)
 	}
 	return len(ends), err
@@ -83,7 +83,7 @@ func (t ClosedTopic) Bind(ctx context.Context) (int, error) {
 	}
 	if slices.Contains(all, t.Databases[0]) {
 		from := migrate.Side{Tier: t.Config.Tier, Topic: t.Topic}
-		if err := migrate.RecordMove(ctx, t.Databases[0], from, tiermove.SideOf(t.Config)); err != nil {
+		if err := migrate.RecordMove(ctx, t.Databases[0], from, planner.SideOf(t.Config)); err != nil {
 			return 0, err
 		}
 	}

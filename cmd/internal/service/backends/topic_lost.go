@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/config/doctor"
@@ -42,7 +42,7 @@ func LostTopics(ctx context.Context, cfg config.Config, first *postgres.Store) (
 			Check: "kafka topic " + topic, State: doctor.Fail,
 			Found: "the database has applied only a part of topic " + topic + ", and has no record of a migration from it",
 			Means: "the service does not start; the missing likes are lost when the topic's retention ends",
-			Do:    "run `" + tiermove.Command("likectl reconcile --from-log --closed-topic "+topic, cfg) + "`",
+			Do:    "run `" + planner.Command("likectl reconcile --from-log --closed-topic "+topic, cfg) + "`",
 		})
 	}
 	return findings
@@ -55,7 +55,7 @@ func hasUnapplied(ctx context.Context, cfg config.Config, db *postgres.Store, to
 	}
 	c := cfg.Kafka.Store()
 	c.Topic = topic
-	ends, _ := tiermove.TopicEnds(ctx, c)
+	ends, _ := planner.TopicEnds(ctx, c)
 	progress, _ := db.Progress(ctx, topic)
 	return slices.ContainsFunc(progress, func(p store.Progress) bool {
 		return p.Partition < len(ends) && ends[p.Partition].End > max(p.Next, ends[p.Partition].First)

@@ -12,7 +12,7 @@ import (
 	"likectl/cmd/internal/service/backends"
 	"likectl/cmd/internal/service/settings"
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
@@ -93,7 +93,7 @@ func (s Store) checkDetachable(ctx context.Context) error {
 		return err
 	}
 	if r.Exists() && (s.Config.Needs().Log || r.Open()[0].Needs().Log) {
-		if side := tiermove.OpenSides(*s.Config, r)[0]; side.Tier != s.Config.Tier {
+		if side := planner.OpenSides(*s.Config, r)[0]; side.Tier != s.Config.Tier {
 			return usageerr.Errorf("%s has been migrated to %v; nothing was changed; give its own configuration for that tier with -c", s.Name, side)
 		}
 	}
@@ -108,7 +108,7 @@ func (s Store) checkDetachable(ctx context.Context) error {
 func (s Store) awaitSilence(ctx context.Context) error {
 	silent := map[string]time.Duration{}
 	for {
-		running := tiermove.RefuseRunning(ctx, s.Registry)
+		running := planner.RefuseRunning(ctx, s.Registry)
 		if running == nil {
 			return nil
 		}
@@ -139,10 +139,10 @@ func (s Store) topicToBind(ctx context.Context) (string, error) {
 		return "", err
 	}
 	topic := s.Config.Kafka.Topic
-	ends, err := tiermove.TopicEnds(ctx, s.Config.Kafka.Store())
+	ends, err := planner.TopicEnds(ctx, s.Config.Kafka.Store())
 	used := slices.ContainsFunc(ends, func(b store.LogBounds) bool { return b.End > 0 })
 	switch {
-	case errors.Is(err, tiermove.ErrNoTopic), err == nil && !used:
+	case errors.Is(err, planner.ErrNoTopic), err == nil && !used:
 		return topic, nil
 	case slices.Contains(known, topic):
 		return "", nil

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"likectl/migrate"
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/jobs/erase"
@@ -22,7 +22,7 @@ import (
 func embeddedService(t *testing.T) *Remains {
 	cfg := config.Default()
 	cfg.Data = t.TempDir()
-	return &Remains{Config: cfg, Side: tiermove.SideOf(cfg), Migration: func() *migrate.Record { return new(migrate.Record) }}
+	return &Remains{Config: cfg, Side: planner.SideOf(cfg), Migration: func() *migrate.Record { return new(migrate.Record) }}
 }
 
 func TestAReceiptNamesTheStoresThatMigrationsLeave(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"likectl/migrate/tiermove"
+	"likectl/migrate/planner"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
@@ -112,7 +112,7 @@ func (d *Databases) ReplaceRules(ctx context.Context, rules stored.Rules) (earli
 
 func (d *Databases) describeTier(p *stored.Profile) {
 	p.Tier, p.Regions = d.Config.Tier, d.Config.RegionNames()
-	p.Topic = cmp.Or(tiermove.SideOf(*d.Config).Topic, p.Topic) // a tier without a log keeps the topic, which may have unapplied records
+	p.Topic = cmp.Or(planner.SideOf(*d.Config).Topic, p.Topic) // a tier without a log keeps the topic, which may have unapplied records
 }
 
 // syncTextIDs updates the marker file and the SQL views, which depend on the kinds of ids.
@@ -196,7 +196,7 @@ func (d *Databases) CheckRegions(ctx context.Context, starting bool) error {
 			"use the configuration that the servers of tier 5 run with, or leave that tier with `likectl migrate`", d.Config.Tier)
 	}
 	for _, name := range topology.Regions {
-		if _, err := tiermove.Region(*d.Config, topology, name); err != nil {
+		if _, err := planner.Region(*d.Config, topology, name); err != nil {
 			return usageerr.Errorf("%v; nothing was changed", err)
 		}
 		if !topology.Exists() && !slices.Contains(d.Config.RegionNames(), name) {

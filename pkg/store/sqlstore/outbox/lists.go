@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/store/sqlstore/tables"
 )
 
-// ListReader has the queries of the top lists (pkg/changes/top) that a [tables.Reader] cannot make. Days count from 1970.
+// ListReader has the queries of the top lists (pkg/changes/toplists) that a [tables.Reader] cannot make. Days count from 1970.
 type ListReader interface {
 	// SumDays returns each key's sum in [tables.TopDays] from the first to the last day, inclusive.
 	SumDays(ctx context.Context, keys []store.Key, first, last int64) ([]int64, error)
