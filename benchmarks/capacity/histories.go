@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// A history is all likes of one user. A user's set is the copy of that history in Redis; see package usersets.
+// A history is all likes of one user. A user's set is the copy of that history in Redis; see package reactioncache.
 
 // DefaultHistory is the number of an average user's likes in a product that has run for years.
 const DefaultHistory = 1000
@@ -13,7 +13,7 @@ const DefaultHistory = 1000
 // MaxHistory is the longest history that a plan can describe.
 const MaxHistory = 25_000
 
-// These follow from the formats and limits of package usersets.
+// These follow from the formats and limits of package reactioncache.
 const (
 	// A history of up to shortHistory likes is cached whole. So is any history from tier 4 on.
 	shortHistory                   = 32

@@ -91,7 +91,7 @@ shard_timing() { long -run 'Overload|DoesNotSlow|DoNotSlow|Unseen|PlantedDelay' 
 shard_benchmarks() { long_files 256MiB ./benchmarks/...; }
 shard_memory() { long -run 256MiB ./benchmarks/tiers; }
 shard_shuffle() {
-  shuffled ./{cmd,docs,migrate,pkg,tiers}/... ./testcontainers/{support/{bubbletest,memory},suites/storetest,e2e/{app,conformance,hosting,migrate,trial}test}
+  shuffled ./{cmd,docs,migrate,pkg,tiers}/... ./testcontainers/{support/{bubbletest,memory},suites/storetest,e2e/{app,conformance,hosting,migrate,recipe}test}
 }
 shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=15; }
 shard_install() { testcontainers/scripts/install.sh; }

@@ -92,7 +92,7 @@ stores=$(pick '^likectl/(tiers/tier[12]|pkg/store/(postgres|redis|kafka))$' "$te
 # Commands, file formats and test support have next to no concurrency of their own.
 units=$(pick '^likectl/(pkg|tiers|migrate|cmd/internal/service|testcontainers/(support|suites))(/|$)' "$(grep -vE '[[ ]likectl/testcontainers[] ]' <<<"$imports" | cut -d' ' -f1)" |
   grep -vE '/(config|export|deadletter|fleet)$')
-migrations=$(omit "$units" "$(pick '^likectl/(migrate/|pkg/jobs/backup$|cmd/internal/service$|testcontainers/e2e/(migrate|trial)test$)' "$tested")")
+migrations=$(omit "$units" "$(pick '^likectl/(migrate/|pkg/jobs/backup$|cmd/internal/service$|testcontainers/e2e/(migrate|recipe)test$)' "$tested")")
 commands=$(omit "$(printf '%s\n' $units $migrations)" "$(pick '^likectl/cmd/' "$tested")")
 others=$(omit "$(printf '%s\n' $logged $stores $units $migrations $commands $fleets $drills)" "$tested")
 

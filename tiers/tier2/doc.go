@@ -103,6 +103,6 @@
 //   - A migration is running, or near.fresh is below a second.
 //
 // A user's first feed stores that user's reactions in one Redis entry or, for a long history, fingerprints of their items
-// (package usersets). The database answers for the items that match a fingerprint, for users with 25,000 edges or more, and
+// (package reactioncache). The database answers for the items that match a fingerprint, for users with 25,000 edges or more, and
 // during a migration. A membership from an edge's own cache entry has no LikedAt.
 package tier2

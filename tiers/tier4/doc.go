@@ -1,9 +1,9 @@
 // Package tier4 keeps the edges in Cassandra, so that the load of a viral item is not concentrated on one partition,
 // one database row or one Redis key. tiers.Open adds three parts to tier 3:
 //
-//	Ledger      counts exactly although edges and counts share no transaction
-//	edgefilter  Bloom filters in Redis, which spare most reads of Cassandra
-//	hotitems    promotes busy counters to a row and a cache entry for each stripe
+//	Ledger       counts exactly although edges and counts share no transaction
+//	bloomfilter  Bloom filters in Redis, which spare most reads of Cassandra
+//	hotitems     promotes busy counters to a row and a cache entry for each stripe
 //
 // The edges are in the edge store, [store.Registers]. Counts and log offsets are in a SQL database. The API never writes
 // Cassandra: it appends to the log, as at tier 3, and aggregators do the rest. A first like costs Cassandra two writes and

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store/sqlstore/tables"
 )
 
-// Package trialtest fails for a table that package tables does not know, so this test sees all tables.
+// Package recipetest fails for a table that package tables does not know, so this test sees all tables.
 func TestEveryDerivedTableIsDeclared(t *testing.T) {
 	// These are no copies: a database's identity, leases, the state of moves, and the edges and counts of tier 4.
 	known := strings.Fields(`likectl_schema likectl_meta user_hash_key likectl_notes likectl_placements

@@ -17,8 +17,8 @@ import (
 	"likectl/tiers"
 )
 
-//go:embed short
-var short embed.FS
+//go:embed starters
+var starters embed.FS
 
 func newInitCmd() *cobra.Command {
 	cmd := &cobra.Command{
@@ -115,11 +115,11 @@ func printTarget(cmd *cobra.Command, from string, tier int, overrides []string) 
 
 // printShort prints the backends of a tier, followed by the keys that an app needs.
 func printShort(w io.Writer, tier int) error {
-	backends, err := short.ReadFile(fmt.Sprintf("short/tier%d.yaml", tier))
+	backends, err := starters.ReadFile(fmt.Sprintf("starters/tier%d.yaml", tier))
 	if err != nil {
 		return err
 	}
-	appKeys, err := short.ReadFile("short/app.yaml")
+	appKeys, err := starters.ReadFile("starters/app.yaml")
 	if err != nil {
 		return err
 	}
