@@ -148,6 +148,7 @@ linters:
           list-mode: lax
           files:
             - '${config-path}/tiers/tier4/**'
+            - '!$test' # they watch the aggregators of tier 3, which tier 4 runs
           deny:
             - {pkg: likectl/tiers/tier1, desc: what two tiers need moves down to pkg}
             - {pkg: likectl/tiers/tier2, desc: what two tiers need moves down to pkg}

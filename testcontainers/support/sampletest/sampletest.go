@@ -86,7 +86,7 @@ type Response struct {
 
 // Try makes a request with a service token; minVersion may be "".
 func (s *Service) Try(method, path, body, minVersion string) (r Response, err error) {
-	request, err := http.NewRequest(method, s.URL+path, strings.NewReader(body)) //nolint:noctx // the server bounds it
+	request, err := http.NewRequest(method, s.URL+path, strings.NewReader(body))
 	if err != nil {
 		return r, err
 	}

@@ -70,7 +70,7 @@ func openInput(ctx context.Context, stdin io.Reader, path string) (*input, error
 // openQuery runs query on the database given with --from.
 func openQuery(ctx context.Context, dsn, query string) (*input, error) {
 	in := &input{runQuery: func() (*source.Rows, error) { return source.Open(ctx, dsn, query) }}
-	in.close = func() error { return in.rows.Close() }
+	in.close = func() error { return in.rows.Close() } //nolint:contextcheck // the query has kept its context
 
 	var err error
 	in.rows, err = in.runQuery()
@@ -88,7 +88,7 @@ func openQuery(ctx context.Context, dsn, query string) (*input, error) {
 func (in *input) survey(ctx context.Context, errOut io.Writer, c importer.ReaderConfig, skip bool) (_ importer.ReaderConfig, err error) {
 	switch {
 	case in.rows != nil:
-		c, err = in.surveyQuery(errOut, c, skip)
+		c, err = in.surveyQuery(errOut, c, skip) //nolint:contextcheck // the query has kept its context
 	case in.size > 0:
 		bar := progress.Start(errOut, "bytes checked", func() progress.Sample { return progress.Sample{Done: in.read.Load(), Total: in.size} })
 		c, err = importer.Survey(in.fromStart(ctx), c, skip)

@@ -49,5 +49,5 @@ func TestItIsNoCluster(t *testing.T) {
 	defer s.Close()
 	client := driver.NewClient(&driver.Options{Addr: s.Addr(), ReadTimeout: time.Minute})
 	defer func() { require.NoError(t, client.Close()) }()
-	require.ErrorContains(t, client.ClusterSlots(t.Context()).Err(), "cluster support disabled")
+	require.ErrorContains(t, client.ClusterSlots(t.Context()).Err(), "cluster support disabled") //nolint:staticcheck // the store sends this command
 }
