@@ -72,7 +72,7 @@ func runDoctor(ctx context.Context, w io.Writer, o doctorOptions) error {
 	if ctx.Err() != nil {
 		return cli.WithCode(cli.Interrupted, errors.New("interrupted; nothing was changed"))
 	}
-	if err := printReport(w, o.Output, report); err != nil {
+	if err := printFindings(w, o.Output, report); err != nil {
 		return err
 	}
 	if n := report.count(doctor.Fail); n > 0 {
@@ -92,7 +92,7 @@ func (all findings) count(s doctor.State) (n int) {
 	return n
 }
 
-func printReport(w io.Writer, output cli.Output, r findings) error {
+func printFindings(w io.Writer, output cli.Output, r findings) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(struct {
 			OK       bool             `json:"ok"`

@@ -15,7 +15,7 @@ import (
 func TestTheReportFitsTheScreen(t *testing.T) {
 	long := strings.Repeat("some words ", 30)
 	var out strings.Builder
-	require.NoError(t, printReport(&out, cli.Table, findings{{State: doctor.Warn, Check: "disk", Found: long, Means: long, Do: long}}))
+	require.NoError(t, printFindings(&out, cli.Table, findings{{State: doctor.Warn, Check: "disk", Found: long, Means: long, Do: long}}))
 	require.Equal(t, 3*30, strings.Count(out.String(), "words"))
 	for line := range strings.SplitSeq(out.String(), "\n") {
 		require.LessOrEqual(t, len(line), cli.Columns, line)

@@ -93,7 +93,7 @@ func runReady(ctx context.Context, w io.Writer, o readyOptions) error {
 		if server, ok := datadir.Running(o.Data); ok && o.Data != "" {
 			o.URL = "http://" + server.Admin
 		}
-		s, err := fetchStatus(ctx, client, o.URL)
+		s, err := fetchReadiness(ctx, client, o.URL)
 		ready := err == nil && s.ready
 		if !ready && o.Wait != 0 {
 			next := time.NewTimer(pollEvery)
@@ -124,13 +124,13 @@ func runReady(ctx context.Context, w io.Writer, o readyOptions) error {
 	}
 }
 
-// status is the response of /readyz.
-type status struct {
+// readiness is the response of /readyz.
+type readiness struct {
 	Status       string                `json:"status"`
 	Mode         int                   `json:"mode"`
 	Since        string                `json:"since"`
 	Dependencies map[string]dependency `json:"dependencies"`
-	Spool        *spool                `json:"spool"`
+	Spool        *spoolState           `json:"spool"`
 
 	ready bool
 	tier  string
@@ -143,14 +143,14 @@ type dependency struct {
 	Means string    `json:"means"`
 }
 
-type spool struct {
+type spoolState struct {
 	Operations    int  `json:"operations"`
 	OldestSeconds int  `json:"oldest_seconds"`
 	Full          bool `json:"full"`
 }
 
-// fetchStatus requests /readyz and parses the response.
-func fetchStatus(ctx context.Context, client *http.Client, base string) (s status, err error) {
+// fetchReadiness requests /readyz and parses the response.
+func fetchReadiness(ctx context.Context, client *http.Client, base string) (s readiness, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/readyz", nil)
 	if err != nil {
 		return s, err
@@ -172,7 +172,7 @@ func fetchStatus(ctx context.Context, client *http.Client, base string) (s statu
 }
 
 // print writes the status as text, or as the server's own JSON.
-func (s *status) print(w io.Writer, output cli.Output) error {
+func (s *readiness) print(w io.Writer, output cli.Output) error {
 	if output == cli.JSON {
 		_, err := fmt.Fprintf(w, "%s\n", s.text)
 		return err

@@ -27,7 +27,7 @@ type reconcileOptions struct {
 	service.Target
 	// FromLog compares edges, events and counters with the log, using the options in Log.
 	FromLog bool
-	Log     LogOptions
+	Log     logOptions
 }
 
 // NewReconcileCmd returns the command.
@@ -107,7 +107,7 @@ lost their text ids.`,
 		if o.FromLog && !cmd.Flags().Changed("admin") {
 			o.Admin = "" // no server does this
 		}
-		if err := check(o, all, set.Changed("counter")); err != nil {
+		if err := checkReconcileOptions(o, all, set.Changed("counter")); err != nil {
 			return err
 		}
 		o.Start, err = startOf(resume, restart, all && !o.DryRun)
@@ -137,8 +137,8 @@ func startOf(resume, restart, savesPosition bool) (reconcile.Start, error) {
 	}
 }
 
-// check validates the flags. In particular, the user must choose explicitly between a dry run and a repair.
-func check(o reconcileOptions, all, counter bool) error {
+// checkReconcileOptions validates the flags. In particular, the user must choose explicitly between a dry run and a repair.
+func checkReconcileOptions(o reconcileOptions, all, counter bool) error {
 	switch {
 	case o.FromLog && (all || len(o.Items) > 0 || counter):
 		return cli.Usagef("--from-log and --since go through the log, and not by --all, --item or --counter: leave these out")

@@ -9,14 +9,14 @@ import (
 	"likectl/pkg/jobs/reconcile"
 )
 
-// display shows a scan's notices, and a progress bar for each of its steps.
-type display struct {
+// reconcileDisplay shows a scan's notices, and a progress bar for each of its steps.
+type reconcileDisplay struct {
 	out    io.Writer
 	status atomic.Pointer[reconcile.Status]
 	bar    *progress.Reporter
 }
 
-func (d *display) show(s reconcile.Status) {
+func (d *reconcileDisplay) show(s reconcile.Status) {
 	if d.bar != nil && d.status.Load().Unit != s.Unit {
 		d.stop()
 	}
@@ -26,15 +26,15 @@ func (d *display) show(s reconcile.Status) {
 	}
 }
 
-func (d *display) sample() progress.Sample {
+func (d *reconcileDisplay) sample() progress.Sample {
 	s := d.status.Load()
 	return progress.Sample{Done: s.Done, Total: s.Total}
 }
 
 // notify leaves the bar running, since its estimate rests on its start time.
-func (d *display) notify(text string) { _, _ = fmt.Fprintln(d.out, text) }
+func (d *reconcileDisplay) notify(text string) { _, _ = fmt.Fprintln(d.out, text) }
 
-func (d *display) stop() {
+func (d *reconcileDisplay) stop() {
 	if d.bar != nil {
 		d.bar.Stop()
 		d.bar = nil

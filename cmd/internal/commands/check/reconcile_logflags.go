@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/store/sharding/shard"
 )
 
-// LogOptions holds the options of `likectl reconcile --from-log`.
-type LogOptions struct {
+// logOptions holds the options of `likectl reconcile --from-log`.
+type logOptions struct {
 	// Since and Until select records by time. Zero means no bound.
 	Since, Until time.Time
 	// Partitions selects the log partitions to read. If it is empty, all partitions are read.

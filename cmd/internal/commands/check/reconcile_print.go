@@ -29,7 +29,7 @@ type driftPrinter struct {
 	largest largest
 }
 
-func newPrinter(w io.Writer, o reconcileOptions, t *service.Service) *driftPrinter {
+func newDriftPrinter(w io.Writer, o reconcileOptions, t *service.Service) *driftPrinter {
 	return &driftPrinter{w: w, output: o.Output, dryRun: o.DryRun, admin: o.Admin, types: t.Types, store: t.Name, items: o.Items}
 }
 

@@ -49,7 +49,7 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o reconcileOptions
 		counters = []likes.Counter{counter}
 	}
 
-	shown := &display{out: errOut}
+	shown := &reconcileDisplay{out: errOut}
 	config := reconcile.Config{DryRun: o.DryRun, PerSecond: o.PerSecond, Start: o.Start, Report: shown.show, Notify: shown.notify}
 	for _, text := range o.Items {
 		k, err := cli.ParseKey(t.Types, likes.Likes.String(), text)
@@ -65,7 +65,7 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o reconcileOptions
 	}
 
 	began := time.Now()
-	p := newPrinter(out, o, t)
+	p := newDriftPrinter(out, o, t)
 	p.texts = textIDsOf(ctx, t.IDs)
 	if err := p.begin(); err != nil {
 		return err
@@ -75,7 +75,7 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o reconcileOptions
 	if printErr := p.summary(sum, time.Since(began), err == nil); printErr != nil && err == nil {
 		err = printErr
 	}
-	return verdict(o, sum, err)
+	return reconcileVerdict(o, sum, err)
 }
 
 // reconcileInParts divides a list of counters that is too long for one scan. An item's counters stay together.
@@ -97,8 +97,8 @@ func reconcileInParts(ctx context.Context, t *service.Service, c reconcile.Confi
 	}, err
 }
 
-// verdict converts the result of a scan into the command's error and exit code.
-func verdict(o reconcileOptions, sum reconcile.Summary, err error) error {
+// reconcileVerdict converts the result of a scan into the command's error and exit code.
+func reconcileVerdict(o reconcileOptions, sum reconcile.Summary, err error) error {
 	switch left := sum.Drifted - sum.Repaired; {
 	case err != nil:
 		return unfinished(o, cli.Count(sum.Checked, "counter"), err)

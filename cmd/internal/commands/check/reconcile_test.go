@@ -104,10 +104,10 @@ func TestAWalkThatBrokeOffAtOnceSaysSo(t *testing.T) {
 	require.NoError(t, p.summary(reconcile.Summary{}, time.Second, false))
 	require.Equal(t, "no counter was compared in 1.000 s\n", out.String())
 
-	err := verdict(reconcileOptions{DryRun: true}, reconcile.Summary{Checked: 3}, likes.ErrUnavailable)
+	err := reconcileVerdict(reconcileOptions{DryRun: true}, reconcile.Summary{Checked: 3}, likes.ErrUnavailable)
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 	require.ErrorContains(t, err, "stopped after 3 counters; nothing was changed (dry run), run it again for the rest")
-	require.ErrorContains(t, verdict(reconcileOptions{}, reconcile.Summary{}, likes.ErrUnavailable), "what was repaired stays repaired")
+	require.ErrorContains(t, reconcileVerdict(reconcileOptions{}, reconcile.Summary{}, likes.ErrUnavailable), "what was repaired stays repaired")
 }
 
 func TestDryRunThenOneItemThenAll(t *testing.T) {

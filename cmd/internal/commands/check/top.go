@@ -115,7 +115,7 @@ func runTop(ctx context.Context, w io.Writer, o topOptions) error {
 		case err != nil:
 			err = p.printError(err)
 		default:
-			v := view{View: metricsclient.Between(previous, current)}
+			v := topView{View: metricsclient.Between(previous, current)}
 			if p.hot() {
 				v.addHot(ctx, o.Target)
 			}
@@ -147,12 +147,12 @@ const (
 // hot reports whether the output includes hot items. They are omitted from the table that has one line per interval.
 func (p *topPrinter) hot() bool { return p.o.Output == cli.JSON || p.o.Terminal || p.o.Once }
 
-func (p *topPrinter) view(v view) error {
+func (p *topPrinter) view(v topView) error {
 	switch {
 	case p.o.Output == cli.JSON:
 		return json.NewEncoder(p.w).Encode(v)
 	case p.o.Terminal:
-		_, err := io.WriteString(p.w, redraw+screen(p.o.Admin, v.View)+hotText(v))
+		_, err := io.WriteString(p.w, redraw+topScreen(p.o.Admin, v.View)+hotText(v))
 		return err
 	}
 	if err := p.line(v.View); err != nil || !p.hot() {
@@ -193,8 +193,8 @@ func (p *topPrinter) printError(err error) error {
 	return werr
 }
 
-// screen formats the full-screen view for a terminal.
-func screen(admin string, v metricsclient.View) string {
+// topScreen formats the full-screen view for a terminal.
+func topScreen(admin string, v metricsclient.View) string {
 	line := func(name, perSecond string, l metricsclient.Latency) string {
 		return fmt.Sprintf("  %-8s %10s/s   p50 %8s ms   p99 %8s ms\n", name, perSecond, optional(l.P50), optional(l.P99))
 	}

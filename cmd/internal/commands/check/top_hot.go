@@ -14,8 +14,8 @@ import (
 // hotShown is the maximum number of hot items to display.
 const hotShown = 10
 
-// view is the output for one interval.
-type view struct {
+// topView is the output for one interval.
+type topView struct {
 	metricsclient.View
 	// Hot lists the most written items. If they could not be fetched, it is nil and HotError gives the reason.
 	Hot      []adminapi.HotItem `json:"hot_items"`
@@ -24,7 +24,7 @@ type view struct {
 
 // addHot fetches the most written items into v.Hot, or sets v.HotError on failure. Unlike reading the metrics, this
 // request needs an admin token, so it fails without the secret in the data folder.
-func (v *view) addHot(ctx context.Context, at service.Target) {
+func (v *topView) addHot(ctx context.Context, at service.Target) {
 	var err error
 	if v.Hot, err = at.Hot(ctx, hotShown); err != nil {
 		v.HotError = err.Error()
@@ -32,7 +32,7 @@ func (v *view) addHot(ctx context.Context, at service.Target) {
 }
 
 // hotText lists the hot items as text.
-func hotText(v view) string {
+func hotText(v topView) string {
 	if v.HotError != "" {
 		return "\n" + cli.Paragraph("  hot items: ", "not shown: "+v.HotError)
 	}

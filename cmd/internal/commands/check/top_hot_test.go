@@ -67,7 +67,7 @@ func TestHotItemsOfARunningServer(t *testing.T) {
 	o := topOptions{Target: service.Target{Admin: "http://" + cfg.AdminListen, Config: cfg}, Once: true, Interval: minInterval, Output: cli.JSON}
 	var out bytes.Buffer
 	require.NoError(t, runTop(t.Context(), &out, o))
-	var v view
+	var v topView
 	require.NoError(t, json.Unmarshal(out.Bytes(), &v), out.String())
 	require.Empty(t, v.HotError)
 	require.Len(t, v.Hot, 2)

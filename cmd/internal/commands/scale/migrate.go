@@ -187,7 +187,7 @@ func runMigrate(ctx context.Context, w, errOut io.Writer, o migrateOptions) (err
 	// After `migrate resume`, wait only if no server is running and this process does the work itself. Otherwise,
 	// the command that started the migration is already waiting, and the copy may take hours.
 	if o.Watch || (waits && (q.Action != migrate.ActionResume || o.alone)) {
-		if s, err = wait(ctx, errOut, service, s, o.alone); err != nil {
+		if s, err = awaitMigration(ctx, errOut, service, s, o.alone); err != nil {
 			return err
 		}
 	}
@@ -199,7 +199,7 @@ func runMigrate(ctx context.Context, w, errOut io.Writer, o migrateOptions) (err
 		_, err = fmt.Fprintf(errOut, "Nothing was changed. Add --execute to %s.\n", q.Action)
 		return err
 	}
-	return outcome(q, goal, &s)
+	return migrationOutcome(q, goal, &s)
 }
 
 const (
@@ -208,8 +208,8 @@ const (
 	statusRetryFor = 30 * time.Second
 )
 
-// wait prints the progress until the migration reaches its goal.
-func wait(ctx context.Context, errOut io.Writer, service *service.Service, s migrate.Status, alone bool) (migrate.Status, error) {
+// awaitMigration prints the progress until the migration reaches its goal.
+func awaitMigration(ctx context.Context, errOut io.Writer, service *service.Service, s migrate.Status, alone bool) (migrate.Status, error) {
 	watcher := watcher{out: errOut, terminal: progress.IsTerminal(errOut)}
 	defer watcher.erase()
 	for read := time.Now(); !s.Arrived(); {
@@ -237,9 +237,9 @@ func interruption(alone bool) error {
 		"run the command again to wait for it, or `likectl migrate pause --execute` to suspend it")
 }
 
-// outcome returns an error if verification found differences, or if the migration was rolled back while the command
+// migrationOutcome returns an error if verification found differences, or if the migration was rolled back while the command
 // waited.
-func outcome(q migrate.Request, goal migrate.Goal, s *migrate.Status) error {
+func migrationOutcome(q migrate.Request, goal migrate.Goal, s *migrate.Status) error {
 	r := &s.Record
 	switch v := r.Verified; {
 	case q.Action == migrate.ActionPause || q.Action == migrate.ActionResume || q.Action == migrate.ActionEvict || q.Action == migrate.ActionRollback:

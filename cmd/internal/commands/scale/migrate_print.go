@@ -129,7 +129,7 @@ func printStatus(w io.Writer, o migrateOptions, s *migrate.Status) error {
 	case r.Active():
 		b.WriteString(underWay(s))
 	default:
-		b.WriteString(summary(s, o))
+		b.WriteString(migrationSummary(s, o))
 	}
 	migrating := r.Active() && len(s.Instances) > 0
 	several := len(s.Instances) > 1 && o.Request.Action == migrate.ActionStatus

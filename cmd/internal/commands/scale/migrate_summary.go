@@ -10,8 +10,8 @@ import (
 	"likectl/migrate/planner"
 )
 
-// summary describes a migration that has ended.
-func summary(s *migrate.Status, o migrateOptions) string {
+// migrationSummary describes a migration that has ended.
+func migrationSummary(s *migrate.Status, o migrateOptions) string {
 	r := &s.Record
 	finished := r.Step == migrate.Finished && !r.Returning
 	var b strings.Builder

@@ -35,16 +35,16 @@ while each backend is down or after it is lost. The JSON output always has those
 		Example: "  likectl tiers\n  likectl tiers 2\n  likectl tiers --output json",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			rows := describe(tiers.Specs())
+			rows := describeTiers(tiers.Specs())
 			if len(args) == 0 {
-				return show(cmd.OutOrStdout(), output, rows, overviewText())
+				return showTiers(cmd.OutOrStdout(), output, rows, overviewText())
 			}
 			tier, err := strconv.Atoi(args[0])
 			if err != nil || len(args) > 1 || tier < 1 || tier > tiers.Built {
 				return cli.Usagef("there is no tier %q; give one number from 1 to %d, or the command advise", strings.Join(args, " "), tiers.Built)
 			}
-			rows = slices.DeleteFunc(rows, func(r row) bool { return r.Tier != tier })
-			return show(cmd.OutOrStdout(), output, rows, tierText(rows))
+			rows = slices.DeleteFunc(rows, func(r tierRow) bool { return r.Tier != tier })
+			return showTiers(cmd.OutOrStdout(), output, rows, tierText(rows))
 		},
 	}
 	cli.OutputFlag(cmd, &output)
@@ -52,7 +52,7 @@ while each backend is down or after it is lost. The JSON output always has those
 	return cmd
 }
 
-func show(w io.Writer, output cli.Output, rows []row, text string) error {
+func showTiers(w io.Writer, output cli.Output, rows []tierRow, text string) error {
 	if output == cli.JSON {
 		enc := json.NewEncoder(w)
 		enc.SetIndent("", "  ")
@@ -69,7 +69,7 @@ Start at tier 1, and move up only when the last column applies.
 }
 
 // tierText describes one tier. Tier 1 has a row for SQLite and one for Postgres, with the same guarantees.
-func tierText(rows []row) string {
+func tierText(rows []tierRow) string {
 	names := make([]string, len(rows))
 	losses := [][]string{{"BACKEND", "WHILE IT IS DOWN", "LOST WITH ITS DATA"}}
 	for i, r := range rows {
@@ -87,8 +87,8 @@ func tierText(rows []row) string {
 		r.Tier, strings.Join(names, ", or "), overview[r.Tier][4], cli.WrapTable(guarantees), cli.WrapTable(losses))
 }
 
-// row holds one tier's guarantees, formatted for output.
-type row struct {
+// tierRow holds one tier's guarantees, formatted for output.
+type tierRow struct {
 	Tier             int    `json:"tier"`
 	Name             string `json:"architecture"`
 	Ack              string `json:"ack"`
@@ -105,11 +105,11 @@ type loss struct {
 	Lost    string `json:"lost"`
 }
 
-func describe(specs []tiers.Spec) []row {
-	rows := make([]row, len(specs))
+func describeTiers(specs []tiers.Spec) []tierRow {
+	rows := make([]tierRow, len(specs))
 	for i, spec := range specs {
 		c := spec.Contract
-		rows[i] = row{
+		rows[i] = tierRow{
 			Tier: c.Tier, Name: c.Name, Ack: c.Ack.String(),
 			CountStaleness: c.CountStaleness.String(), EdgeStaleness: c.EdgeStaleness.String(),
 			OwnWrites: "within the lag", CountEqualsEdges: "at rest",

@@ -46,7 +46,7 @@ Run it at the peak of your load. During an outage it gives no advice, and exits 
 		if *window < 100*time.Millisecond || *window > time.Hour || *instances < 1 || !(*cpu >= 0 && *cpu <= 100) {
 			return cli.Usagef("want --window from 100ms to 1h, --instances of 1 or more, and --database-cpu from 0 to 100")
 		}
-		o, err := observe(cmd.Context(), at.Admin, *window)
+		o, err := observeLoad(cmd.Context(), at.Admin, *window)
 		if err != nil {
 			return err
 		}
@@ -63,7 +63,7 @@ Run it at the peak of your load. During an outage it gives no advice, and exits 
 	return cmd
 }
 
-func observe(ctx context.Context, admin string, window time.Duration) (*capacity.Observation, error) {
+func observeLoad(ctx context.Context, admin string, window time.Duration) (*capacity.Observation, error) {
 	client := metricsclient.NewClient(admin)
 	defer client.Close()
 	old, err := client.Read(ctx)

@@ -87,8 +87,8 @@ func printConfig(w io.Writer, output cli.Output, e *config.Explained) error {
 	return errors.Join(err, usageerr.Mark(e.Err()))
 }
 
-// verdict is the JSON output of `likectl config validate`.
-type verdict struct {
+// configVerdict is the JSON output of `likectl config validate`.
+type configVerdict struct {
 	File     string           `json:"file"`
 	Valid    bool             `json:"valid"`
 	Problems []config.Problem `json:"problems"`
@@ -97,7 +97,7 @@ type verdict struct {
 // validateConfig reports the problems in a configuration, or prints that it is valid.
 func validateConfig(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
-		v := verdict{e.File, len(e.Problems) == 0, append([]config.Problem{}, e.Problems...)}
+		v := configVerdict{e.File, len(e.Problems) == 0, append([]config.Problem{}, e.Problems...)}
 		return errors.Join(json.NewEncoder(w).Encode(v), usageerr.Mark(e.Err()))
 	}
 	if err := usageerr.Mark(e.Err()); err != nil {

@@ -22,13 +22,13 @@ import (
 // anyPort lets servers run side by side.
 const anyPort = "127.0.0.1:0"
 
-type options struct {
+type testServerOptions struct {
 	file, listen string
 	tier         *int // nil leaves the tier to the file
 }
 
-// report is the line that the command prints when the service is ready.
-type report struct {
+// testServerReport is the line that the command prints when the service is ready.
+type testServerReport struct {
 	URL      string `json:"url"`
 	AdminURL string `json:"admin_url"`
 	Secret   string `json:"secret"`
@@ -38,7 +38,7 @@ type report struct {
 
 // NewTestServerCmd returns the command.
 func NewTestServerCmd() *cobra.Command {
-	var o options
+	var o testServerOptions
 	cmd := &cobra.Command{
 		Use:   "test-server",
 		Short: "Run a throwaway service for an application's tests",
@@ -86,13 +86,13 @@ func stopWithPipe(in *os.File, log io.Writer, stop func()) {
 	stop()
 }
 
-func runTestServer(ctx context.Context, out, logTo io.Writer, o options) (err error) {
+func runTestServer(ctx context.Context, out, logTo io.Writer, o testServerOptions) (err error) {
 	folder, err := os.MkdirTemp("", "likectl-test-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(folder)) }()
-	cfg, err := configure(o, folder)
+	cfg, err := configureTestServer(o, folder)
 	if err != nil {
 		return usageerr.Mark(err)
 	}
@@ -106,7 +106,7 @@ func runTestServer(ctx context.Context, out, logTo io.Writer, o options) (err er
 		if err != nil {
 			return err
 		}
-		return json.NewEncoder(out).Encode(report{
+		return json.NewEncoder(out).Encode(testServerReport{
 			URL: "http://" + api, AdminURL: "http://" + admin, Secret: base64.StdEncoding.EncodeToString(secret),
 			Issuer: cfg.Auth.Issuer, Audience: cfg.Auth.Audience,
 		})

@@ -39,8 +39,8 @@ func unsetForeignVariables() {
 	}
 }
 
-// configure returns the configuration of a service that keeps all its data in a folder.
-func configure(o options, folder string) (config.Config, error) {
+// configureTestServer returns the configuration of a service that keeps all its data in a folder.
+func configureTestServer(o testServerOptions, folder string) (config.Config, error) {
 	if o.file == "" {
 		o.file = filepath.Join(folder, "likectl.yaml")
 		if err := os.WriteFile(o.file, []byte(defaultFile), 0o600); err != nil {

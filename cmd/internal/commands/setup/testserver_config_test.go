@@ -28,7 +28,7 @@ cassandra: {addrs: [127.0.0.1:2]}
 			t.Setenv("LIKECTL_KAFKA_ADDRS", "127.0.0.1:3")
 		}
 		folder := t.TempDir()
-		cfg, err := configure(options{file: file, listen: anyPort}, folder)
+		cfg, err := configureTestServer(testServerOptions{file: file, listen: anyPort}, folder)
 		require.NoError(t, err, file)
 		require.True(t, cfg.Embedded, file)
 		for _, backend := range []any{cfg.Postgres.DSN, cfg.Redis.Addrs, cfg.Kafka.Addrs, cfg.Cassandra.Addrs, cfg.Metrics.Listen} {
@@ -57,7 +57,7 @@ func TestItIgnoresBackendVariables(t *testing.T) {
 			t.Setenv("LIKECTL_LIMITS_ENABLED", "false")
 			for _, tier := range []int{1, 5} {
 				t.Setenv(name, value)
-				cfg, err := configure(options{tier: &tier, listen: anyPort}, t.TempDir())
+				cfg, err := configureTestServer(testServerOptions{tier: &tier, listen: anyPort}, t.TempDir())
 				require.NoError(t, err)
 				require.Empty(t, cfg.Postgres.DSN)
 				require.Empty(t, cfg.Redis.Addrs)

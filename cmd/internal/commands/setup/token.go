@@ -36,8 +36,8 @@ type tokenOptions struct {
 // defaultSubject is the sub claim of a service or admin token without --user. It is a valid integer id and text id.
 const defaultSubject = "1"
 
-// flags holds the unparsed options.
-type flags struct {
+// tokenFlags holds the unparsed options.
+type tokenFlags struct {
 	user, scope string
 	config      config.Config
 	ttl         cli.Days
@@ -48,7 +48,7 @@ type flags struct {
 func NewTokenCmd() *cobra.Command { return newTokenCmd(runToken) }
 
 func newTokenCmd(run func(io.Writer, tokenOptions) error) *cobra.Command {
-	var f flags
+	var f tokenFlags
 	cmd := &cobra.Command{
 		Use:   "token {--user ID | --scope service|admin}",
 		Short: "Print an API token",
@@ -90,7 +90,7 @@ until it expires. The only way to revoke it is to replace the secret.`,
 }
 
 // options parses the flags.
-func (f *flags) options(ctx context.Context, given func(string) bool) (tokenOptions, error) {
+func (f *tokenFlags) options(ctx context.Context, given func(string) bool) (tokenOptions, error) {
 	scope, err := auth.ParseScope(f.scope)
 	if err != nil {
 		return tokenOptions{}, cli.Usagef("--scope: %w", err)

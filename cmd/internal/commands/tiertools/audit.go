@@ -69,9 +69,9 @@ func NewAuditCmd() *cobra.Command {
 		if isText {
 			k.Item.ID, err = service.Key[likes.ItemID](cmd.Context(), a.Codec, ids.Items, ids.Fresh, text)
 		}
-		var r report
+		var r auditReport
 		if err == nil {
-			r, err = read(cmd.Context(), a.Regions.Publisher(), k, *limit)
+			r, err = readAudit(cmd.Context(), a.Regions.Publisher(), k, *limit)
 		}
 		if err == nil {
 			err = r.print(cmd.OutOrStdout(), output, cfg)
@@ -81,44 +81,44 @@ func NewAuditCmd() *cobra.Command {
 	return cmd
 }
 
-type version struct {
+type auditVersion struct {
 	Region  string    `json:"region"`
 	Count   int64     `json:"count"`
 	Version int64     `json:"version,string"`
 	AsOf    time.Time `json:"as_of"`
 }
 
-type estimate struct {
+type auditEstimate struct {
 	Merged   int64            `json:"merged"`
 	ByRegion map[string]int64 `json:"by_region"`
 }
 
-type report struct {
-	Count    int64     `json:"count"`
-	Estimate *estimate `json:"estimated_likers"`
-	Regions  []version `json:"regions"`
-	Versions []version `json:"versions"`
+type auditReport struct {
+	Count    int64          `json:"count"`
+	Estimate *auditEstimate `json:"estimated_likers"`
+	Regions  []auditVersion `json:"regions"`
+	Versions []auditVersion `json:"versions"`
 }
 
-func appendVersions(to []version, counts []store.RegionCount) []version {
+func appendVersions(to []auditVersion, counts []store.RegionCount) []auditVersion {
 	for _, c := range counts {
-		to = append(to, version{c.Region, c.N, c.Version, c.At.UTC()})
+		to = append(to, auditVersion{c.Region, c.N, c.Version, c.At.UTC()})
 	}
 	return to
 }
 
-func read(ctx context.Context, p *tier5.Publisher, k store.Key, limit int) (r report, err error) {
+func readAudit(ctx context.Context, p *tier5.Publisher, k store.Key, limit int) (r auditReport, err error) {
 	own, err := p.Own.Counts(ctx, []store.Key{k})
 	if err != nil {
 		return r, err
 	}
-	r = report{Count: own[0].N, Regions: []version{}, Versions: []version{}}
+	r = auditReport{Count: own[0].N, Regions: []auditVersion{}, Versions: []auditVersion{}}
 	seeded := false
 	if store.Sharded(own[0].Version) {
 		seeded, err = p.Sketches.Seeded(ctx, k, store.Generation(own[0].Version))
 	}
 	if seeded {
-		r.Estimate = &estimate{}
+		r.Estimate = &auditEstimate{}
 		r.Estimate.ByRegion, r.Estimate.Merged, err = p.Sketches.Estimate(ctx, k)
 	}
 	if err != nil || p.Global == nil {
@@ -130,11 +130,11 @@ func read(ctx context.Context, p *tier5.Publisher, k store.Key, limit int) (r re
 		counts, err = p.Global.Versions(ctx, k, r.Regions[i].Region, limit)
 		r.Versions = appendVersions(r.Versions, counts)
 	}
-	slices.SortStableFunc(r.Versions, func(a, b version) int { return b.AsOf.Compare(a.AsOf) })
+	slices.SortStableFunc(r.Versions, func(a, b auditVersion) int { return b.AsOf.Compare(a.AsOf) })
 	return r, err
 }
 
-func (r report) print(w io.Writer, output cli.Output, cfg config.Config) error {
+func (r auditReport) print(w io.Writer, output cli.Output, cfg config.Config) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(r)
 	}
@@ -147,7 +147,7 @@ func (r report) print(w io.Writer, output cli.Output, cfg config.Config) error {
 		}
 		b.WriteString("\n")
 	}
-	section := func(title string, versions []version, none string) {
+	section := func(title string, versions []auditVersion, none string) {
 		if fmt.Fprintf(&b, "\n%s:\n", title); len(versions) == 0 {
 			b.WriteString(none + "\n")
 			return

@@ -32,18 +32,18 @@ type dlqOptions struct {
 	DryRun bool
 }
 
-// logs is a function that opens the log and the dead-letter topic.
-type logs func(ctx context.Context, cfg config.Config) (main, dead store.Log, closeBoth func(context.Context) error, err error)
+// logOpener is a function that opens the log and the dead-letter topic.
+type logOpener func(ctx context.Context, cfg config.Config) (main, dead store.Log, closeBoth func(context.Context) error, err error)
 
-// run is a function that implements a subcommand.
-type run func(ctx context.Context, w io.Writer, open logs, o dlqOptions) error
+// dlqFunc is a function that implements a subcommand.
+type dlqFunc func(ctx context.Context, w io.Writer, open logOpener, o dlqOptions) error
 
 // NewDLQCmd returns the command with its subcommands.
 func NewDLQCmd() *cobra.Command {
 	return newDLQCmd(service.OpenLogs, listDeadLetters, replayDeadLetters)
 }
 
-func newDLQCmd(open logs, list, replay run) *cobra.Command {
+func newDLQCmd(open logOpener, list, replay dlqFunc) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dlq",
 		Short: "Inspect and replay dead letters: log records that could not be applied",
@@ -60,7 +60,7 @@ keeps its timestamp, and a view or share counts once within events.retention.`,
 	return cmd
 }
 
-func newDLQListCmd(open logs, list run) *cobra.Command {
+func newDLQListCmd(open logOpener, list dlqFunc) *cobra.Command {
 	var o dlqOptions
 	var after string
 	cmd := &cobra.Command{
@@ -98,7 +98,7 @@ value. Nothing is changed.`,
 	return cmd
 }
 
-func newReplayCmd(open logs, replay run) *cobra.Command {
+func newReplayCmd(open logOpener, replay dlqFunc) *cobra.Command {
 	var o dlqOptions
 	cmd := &cobra.Command{
 		Use:   "replay",
@@ -133,11 +133,11 @@ dead-letter topic in LIKECTL_KAFKA_DEAD_LETTER_TOPIC.`,
 	return cmd
 }
 
-// times holds the unparsed time flags.
-type times struct{ since, until string }
+// dlqTimes holds the unparsed time flags.
+type dlqTimes struct{ since, until string }
 
-func filterFlags(cmd *cobra.Command, f *deadletter.Filter) *times {
-	var t times
+func filterFlags(cmd *cobra.Command, f *deadletter.Filter) *dlqTimes {
+	var t dlqTimes
 	set := cmd.Flags()
 	set.StringVar(&f.Topic, "topic", "", "only records from this topic")
 	set.IntSliceVar(&f.Partitions, "partition", nil, "only records from this partition; repeatable")
@@ -149,7 +149,7 @@ func filterFlags(cmd *cobra.Command, f *deadletter.Filter) *times {
 }
 
 // complete parses --since and --until into o, and checks that Kafka is configured.
-func (o *dlqOptions) complete(t *times) (err error) {
+func (o *dlqOptions) complete(t *dlqTimes) (err error) {
 	now := time.Now()
 	if o.Since, err = cli.ParseTime("--since", t.since, now); err != nil {
 		return err
@@ -168,7 +168,7 @@ func (o *dlqOptions) complete(t *times) (err error) {
 }
 
 // listDeadLetters prints a page of dead letters.
-func listDeadLetters(ctx context.Context, w io.Writer, open logs, o dlqOptions) error {
+func listDeadLetters(ctx context.Context, w io.Writer, open logOpener, o dlqOptions) error {
 	return withLogs(ctx, open, o, func(_, dead store.Log) error {
 		letters, more, err := deadletter.List(ctx, dead, o.Filter, o.After, o.Limit)
 		if err != nil {
@@ -179,21 +179,21 @@ func listDeadLetters(ctx context.Context, w io.Writer, open logs, o dlqOptions) 
 }
 
 // replayDeadLetters appends dead letters to the log again, or lists them in a dry run.
-func replayDeadLetters(ctx context.Context, w io.Writer, open logs, o dlqOptions) error {
+func replayDeadLetters(ctx context.Context, w io.Writer, open logOpener, o dlqOptions) error {
 	return withLogs(ctx, open, o, func(log, dead store.Log) error {
 		if !o.DryRun {
 			if err := service.CheckAppend(ctx, o.Config); err != nil {
 				return err
 			}
 		}
-		p := &printer{w: w, o: o}
+		p := &replayPrinter{w: w, o: o}
 		report, err := deadletter.Replay(ctx, dead, log, deadletter.Options{Filter: o.Filter, Stripes: o.Config.Layout().Stripes, DryRun: o.DryRun, Each: p.letter})
 		return errors.Join(err, p.end(report, err))
 	})
 }
 
 // withLogs opens the log and the dead-letter topic, calls fn, and closes both.
-func withLogs(ctx context.Context, open logs, o dlqOptions, fn func(main, dead store.Log) error) (err error) {
+func withLogs(ctx context.Context, open logOpener, o dlqOptions, fn func(main, dead store.Log) error) (err error) {
 	log, dead, closeBoth, err := open(ctx, o.Config)
 	if err != nil {
 		return explainOpenError(o.Config.File(), err)

@@ -108,8 +108,8 @@ type replayed struct {
 	Why        string `json:"why,omitempty"` // the reason why the record cannot be replayed
 }
 
-// summary is the last line of the JSON output.
-type summary struct {
+// replaySummary is the last line of the JSON output.
+type replaySummary struct {
 	DryRun     bool  `json:"dry_run"`
 	Replayable int64 `json:"replayable"`
 	Replayed   int64 `json:"replayed"`
@@ -117,16 +117,16 @@ type summary struct {
 	Complete   bool  `json:"complete"`
 }
 
-// printer prints the outcome for each dead letter immediately, so that the user sees what was replayed even if the
+// replayPrinter prints the outcome for each dead letter immediately, so that the user sees what was replayed even if the
 // command is interrupted.
-type printer struct {
+type replayPrinter struct {
 	w   io.Writer
 	o   dlqOptions
 	err error
 }
 
 // letter prints one outcome.
-func (p *printer) letter(l *deadletter.Letter, why error) {
+func (p *replayPrinter) letter(l *deadletter.Letter, why error) {
 	var err error
 	switch {
 	case p.o.Output == cli.JSON:
@@ -145,11 +145,11 @@ func (p *printer) letter(l *deadletter.Letter, why error) {
 }
 
 // end prints the totals of a replay. The failed argument is the error that stopped the replay, or nil.
-func (p *printer) end(r deadletter.Report, failed error) error {
+func (p *replayPrinter) end(r deadletter.Report, failed error) error {
 	var err error
 	switch {
 	case p.o.Output == cli.JSON:
-		s := summary{DryRun: p.o.DryRun, Replayable: r.Replayed, Replayed: r.Replayed, Refused: r.Refused, Complete: failed == nil}
+		s := replaySummary{DryRun: p.o.DryRun, Replayable: r.Replayed, Replayed: r.Replayed, Refused: r.Refused, Complete: failed == nil}
 		if p.o.DryRun {
 			s.Replayed = 0
 		}

@@ -205,7 +205,7 @@ func TestWhatIsWrongWithACallIsSaid(t *testing.T) {
 }
 
 func TestExamplesParse(t *testing.T) {
-	nothing := func(context.Context, io.Writer, logs, dlqOptions) error { return nil }
+	nothing := func(context.Context, io.Writer, logOpener, dlqOptions) error { return nil }
 	for _, sub := range NewDLQCmd().Commands() {
 		for line := range strings.Lines(sub.Example) {
 			_, command, _ := strings.Cut(line, "likectl dlq ")

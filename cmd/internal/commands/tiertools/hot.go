@@ -75,7 +75,7 @@ promote and fold do it by hand. A count is exact either way.`,
 
 				changed, err := svc.Shards.Reshard(c.Context(), k, sub.sharded)
 				if err == nil {
-					_, err = fmt.Fprintf(c.OutOrStdout(), "%s of %s: %s\n", svc.Types.Counters.Name(k.Counter), args[0], outcome(sub.sharded, changed))
+					_, err = fmt.Fprintf(c.OutOrStdout(), "%s of %s: %s\n", svc.Types.Counters.Name(k.Counter), args[0], hotOutcome(sub.sharded, changed))
 				}
 				return err
 			})
@@ -95,7 +95,7 @@ func withShards(ctx context.Context, at *service.Target, do func(*service.Servic
 	})
 }
 
-func outcome(sharded, changed bool) string {
+func hotOutcome(sharded, changed bool) string {
 	switch {
 	case sharded && changed:
 		return "promoted to shards"

@@ -23,8 +23,8 @@ import (
 // difference that still changes may be only replication lag.
 const settle = 3 * time.Second
 
-// pair describes the replication from one region to another. Values that could not be measured are nil.
-type pair struct {
+// regionPair describes the replication from one region to another. Values that could not be measured are nil.
+type regionPair struct {
 	From       string   `json:"from"`
 	To         string   `json:"to"`
 	LagSeconds *float64 `json:"lag_seconds"`
@@ -38,7 +38,7 @@ type pair struct {
 }
 
 // readRegions measures the replication lag between all regions. It then compares a sample of counts for each pair of regions.
-func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, sample int) []pair {
+func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, sample int) []regionPair {
 	// Probe the flows while the regions are opened.
 	var flows []mirror.Flow
 	var all sync.WaitGroup
@@ -54,10 +54,10 @@ func readRegions(ctx context.Context, cfg config.Config, timeout time.Duration, 
 	}
 	all.Wait()
 
-	pairs := make([]pair, len(flows))
+	pairs := make([]regionPair, len(flows))
 	home := homeOf(ctx, regions)
 	for i, f := range flows {
-		pairs[i] = pair{From: f.From, To: f.To, Problems: []string{}, Home: home}
+		pairs[i] = regionPair{From: f.From, To: f.To, Problems: []string{}, Home: home}
 		if f.Err != nil {
 			pairs[i].Problems = append(pairs[i].Problems, f.Err.Error())
 		} else {
@@ -116,7 +116,7 @@ func homeOf(ctx context.Context, regions []*service.Assembly) string {
 }
 
 // printRegions prints the pairs. It returns an error if a measurement failed or if counts differ.
-func printRegions(w io.Writer, output cli.Output, pairs []pair) (err error) {
+func printRegions(w io.Writer, output cli.Output, pairs []regionPair) (err error) {
 	table := make([][]string, 0, 1+len(pairs))
 	table = append(table, []string{"FROM", "TO", "LAG", "DIVERGED COUNTERS"})
 	diverged := false

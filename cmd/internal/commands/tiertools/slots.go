@@ -38,8 +38,8 @@ type slotsOptions struct {
 // of the databases, and a function that closes everything.
 type moverOpener func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error)
 
-// naming makes open say which databases the command is about to change, and makes the mover print its warnings.
-func naming(cmd *cobra.Command, output cli.Output, open moverOpener) moverOpener {
+// slotNaming makes open say which databases the command is about to change, and makes the mover print its warnings.
+func slotNaming(cmd *cobra.Command, output cli.Output, open moverOpener) moverOpener {
 	return func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error) {
 		m, names, closeAll, err := open(ctx, cfg, log)
 		if err == nil {
@@ -136,7 +136,7 @@ The exit code is 4 if the copy differs from the original. The slots then stay wh
 				return cli.Usagef("--slots: %w", err)
 			}
 		}
-		return moveSlots(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), naming(cmd, o.Output, open), o)
+		return moveSlots(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), slotNaming(cmd, o.Output, open), o)
 	}
 	return cmd
 }
@@ -153,7 +153,7 @@ have the new map yet.`,
 		Example: "  likectl slots clean -c configs/tier3.yaml --dry-run\n  likectl slots clean -c configs/tier3.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			return cleanSlots(cmd.Context(), cmd.OutOrStdout(), naming(cmd, o.Output, open), o)
+			return cleanSlots(cmd.Context(), cmd.OutOrStdout(), slotNaming(cmd, o.Output, open), o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show which slots would be cleaned, delete nothing")
@@ -162,8 +162,8 @@ have the new map yet.`,
 	return cmd
 }
 
-// target returns the index of the database that --to selects, either by number or by address.
-func target(name string, names []string) (int, error) {
+// slotsTarget returns the index of the database that --to selects, either by number or by address.
+func slotsTarget(name string, names []string) (int, error) {
 	if n, err := strconv.Atoi(name); err == nil {
 		if n < 0 || n >= len(names) {
 			return 0, cli.Usagef("--to %d: there are %d databases, numbered from 0", n, len(names))

@@ -120,11 +120,11 @@ func listSlots(ctx context.Context, w io.Writer, open moverOpener, o slotsOption
 			}
 			l.Databases = append(l.Databases, r)
 		}
-		return printList(w, o, l)
+		return printSlots(w, o, l)
 	})
 }
 
-func printList(w io.Writer, o slotsOptions, l slotList) error {
+func printSlots(w io.Writer, o slotsOptions, l slotList) error {
 	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(l)
 	}
@@ -160,8 +160,8 @@ func short(list string) string {
 	return set.Short()
 }
 
-// planned describes one move of slots in the output of a dry run.
-type planned struct {
+// plannedMove describes one move of slots in the output of a dry run.
+type plannedMove struct {
 	Slots    string `json:"slots"`
 	Source   int    `json:"source"`
 	Target   int    `json:"target"`
@@ -175,9 +175,9 @@ type planned struct {
 func moveSlots(ctx context.Context, w, talk io.Writer, open moverOpener, o slotsOptions) error {
 	return withMover(ctx, open, o, !o.DryRun || o.Abort, func(m *slots.Mover, names []string) error {
 		if o.Abort {
-			return abort(ctx, w, m, o)
+			return abortMove(ctx, w, m, o)
 		}
-		to, err := target(o.To, names)
+		to, err := slotsTarget(o.To, names)
 		if err != nil {
 			return err
 		}
@@ -190,7 +190,7 @@ func moveSlots(ctx context.Context, w, talk io.Writer, open moverOpener, o slots
 			return err
 		}
 		if o.DryRun {
-			return plan(ctx, w, m, &now, want, o)
+			return planMove(ctx, w, m, &now, want, o)
 		}
 		if err := service.RecordForRegions(ctx, m, o.Config); err != nil {
 			return err
@@ -214,8 +214,8 @@ var doing = map[slots.Phase]string{
 	slots.Switch:   "finish the switch",
 }
 
-// plan prints the moves that want requires, each with its size. It changes nothing.
-func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, want slots.Want, o slotsOptions) error {
+// planMove prints the moves that want requires, each with its size. It changes nothing.
+func planMove(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, want slots.Want, o slotsOptions) error {
 	moves, err := slots.Plan(now, want, len(m.Databases))
 	if err != nil {
 		return err
@@ -233,14 +233,14 @@ func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, 
 		}
 	}
 
-	all := make([]planned, 0, len(moves))
+	all := make([]plannedMove, 0, len(moves))
 	for _, r := range moves {
 		set, err := shard.ParseSet(r.Slots)
 		if err != nil {
 			return err
 		}
 		size, bytes := s.of(r.Source, &set)
-		all = append(all, planned{Slots: r.Slots, Source: r.Source, Target: r.Target, Counters: size.Counters, Edges: size.Edges, Bytes: bytes})
+		all = append(all, plannedMove{Slots: r.Slots, Source: r.Source, Target: r.Target, Counters: size.Counters, Edges: size.Edges, Bytes: bytes})
 	}
 
 	if o.Output == cli.JSON {
@@ -308,7 +308,7 @@ func printDone(w io.Writer, o slotsOptions, done []slots.Report, failed error) e
 	return errors.Join(err, e)
 }
 
-func abort(ctx context.Context, w io.Writer, m *slots.Mover, o slotsOptions) error {
+func abortMove(ctx context.Context, w io.Writer, m *slots.Mover, o slotsOptions) error {
 	items, _, _ := slots.CatalogOf(m.Databases).Newest(ctx) // ignore the error: if a database is down, Abort fails too
 	r, err := m.Abort(ctx)
 	if err != nil {

@@ -34,7 +34,7 @@ back with --undo. At tier 5 it changes the region that --region names.`,
   likectl slots spread -c configs/tier4.yaml --undo`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return spreadSlots(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), naming(cmd, o.Output, open), o)
+			return spreadSlots(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), slotNaming(cmd, o.Output, open), o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.Undo, "undo", false, "move them back to the first database")

@@ -93,7 +93,7 @@ func TestSlotsAreListedAndMoved(t *testing.T) {
 	o.DryRun = true
 	var out, talk bytes.Buffer
 	require.NoError(t, moveSlots(ctx, &out, &talk, s.open, o))
-	var plan []planned
+	var plan []plannedMove
 	require.NoError(t, json.Unmarshal(out.Bytes(), &plan))
 	require.Len(t, plan, 1)
 	require.Equal(t, "149-150", plan[0].Slots)

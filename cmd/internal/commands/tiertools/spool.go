@@ -76,7 +76,7 @@ marked as rejected. It takes space in the spool until likectl spool discard dele
 
 // showSpool prints the spool's state.
 func showSpool(ctx context.Context, w io.Writer, o spoolOptions) error {
-	return withView(ctx, o, func(v *spool.View) error {
+	return withSpoolView(ctx, o, func(v *spool.View) error {
 		st, err := v.Status(ctx)
 		if err != nil {
 			return err
@@ -87,37 +87,37 @@ func showSpool(ctx context.Context, w io.Writer, o spoolOptions) error {
 
 // listSpooled prints a page of waiting operations.
 func listSpooled(ctx context.Context, w io.Writer, o spoolOptions) error {
-	return withView(ctx, o, func(v *spool.View) error {
+	return withSpoolView(ctx, o, func(v *spool.View) error {
 		all, err := v.Entries(ctx, o.After, o.Limit)
 		if err != nil {
 			return err
 		}
 		rows := make([]spoolRow, len(all))
 		for i, e := range all {
-			rows[i] = newRow(e, o.Types)
+			rows[i] = newSpoolRow(e, o.Types)
 		}
-		return printRows(w, o, rows, false)
+		return printSpoolRows(w, o, rows, false)
 	})
 }
 
 // listRejected prints a page of rejected operations.
 func listRejected(ctx context.Context, w io.Writer, o spoolOptions) error {
-	return withView(ctx, o, func(v *spool.View) error {
+	return withSpoolView(ctx, o, func(v *spool.View) error {
 		all, err := v.Rejected(ctx, o.After, o.Limit)
 		if err != nil {
 			return err
 		}
 		rows := make([]spoolRow, len(all))
 		for i, r := range all {
-			rows[i] = newRow(r.Entry, o.Types)
+			rows[i] = newSpoolRow(r.Entry, o.Types)
 			rows[i].RejectedAt, rows[i].Reason = spoolTime(r.RejectedAt), r.Reason
 		}
-		return printRows(w, o, rows, true)
+		return printSpoolRows(w, o, rows, true)
 	})
 }
 
-// withView opens the spool read-only, calls fn, and closes the spool.
-func withView(ctx context.Context, o spoolOptions, fn func(*spool.View) error) (err error) {
+// withSpoolView opens the spool read-only, calls fn, and closes the spool.
+func withSpoolView(ctx context.Context, o spoolOptions, fn func(*spool.View) error) (err error) {
 	v, err := spool.OpenView(ctx, spool.PathIn(o.Data))
 	if err != nil {
 		return err

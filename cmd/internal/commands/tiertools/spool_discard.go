@@ -89,7 +89,7 @@ func (d discard) discard(ctx context.Context) (n int, err error) {
 		return client.Discard(ctx, d.ids...)
 	}
 	path := spool.PathIn(d.cfg.Data)
-	if err := withView(ctx, spoolOptions{Data: d.cfg.Data}, func(*spool.View) error { return nil }); err != nil {
+	if err := withSpoolView(ctx, spoolOptions{Data: d.cfg.Data}, func(*spool.View) error { return nil }); err != nil {
 		return 0, err
 	}
 	// This command appends nothing, so the spool's size limits do not matter.

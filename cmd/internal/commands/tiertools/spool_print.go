@@ -63,7 +63,7 @@ type spoolRow struct {
 	Reason     string `json:"reason,omitempty"`
 }
 
-func newRow(e spool.Entry, types likes.ItemTypes) spoolRow {
+func newSpoolRow(e spool.Entry, types likes.ItemTypes) spoolRow {
 	r := spoolRow{ID: e.ID, SpooledAt: spoolTime(e.At)}
 	if e.Err != nil {
 		r.Damage = e.Err.Error()
@@ -84,7 +84,7 @@ func newRow(e spool.Entry, types likes.ItemTypes) spoolRow {
 	return r
 }
 
-func printRows(w io.Writer, o spoolOptions, rows []spoolRow, reasons bool) error {
+func printSpoolRows(w io.Writer, o spoolOptions, rows []spoolRow, reasons bool) error {
 	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(rows)
 	}

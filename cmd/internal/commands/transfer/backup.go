@@ -79,7 +79,7 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 		case o.dryRun:
 			return listExpired(cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 		case o.dir != "":
-			return runDated(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+			return runDatedBackup(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 		case o.path == "":
 			return cli.Usagef("name the file to write, or - for standard output: likectl backup likes.backup")
 		case strings.HasSuffix(o.path, ".gz"):
@@ -95,7 +95,7 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 
 func runBackup(ctx context.Context, out, errOut io.Writer, o backupOptions) (backup.Summary, error) {
 	began := time.Now()
-	sum, from, err := save(ctx, out, errOut, o)
+	sum, from, err := saveBackup(ctx, out, errOut, o)
 	left := "no backup was written"
 	if o.path == "-" {
 		left, out, o.path = "standard output did not get a whole backup", errOut, "standard output"
@@ -114,21 +114,21 @@ func runBackup(ctx context.Context, out, errOut io.Writer, o backupOptions) (bac
 	return sum, err
 }
 
-// result is the summary in JSON. Replica names the source if --replica is given.
-type result struct {
+// backupResult is the summary in JSON. Replica names the source if --replica is given.
+type backupResult struct {
 	backup.Summary
 	Replica string `json:"replica,omitempty"`
 }
 
-func (o backupOptions) result(sum backup.Summary, from string) result {
+func (o backupOptions) result(sum backup.Summary, from string) backupResult {
 	if !o.replica {
-		return result{Summary: sum}
+		return backupResult{Summary: sum}
 	}
-	return result{Summary: sum, Replica: from}
+	return backupResult{Summary: sum, Replica: from}
 }
 
-// save writes the backup to its destination, and verifies it while writing. It also returns the store's name.
-func save(ctx context.Context, out, errOut io.Writer, o backupOptions) (sum backup.Summary, from string, err error) {
+// saveBackup writes the backup to its destination, and verifies it while writing. It also returns the store's name.
+func saveBackup(ctx context.Context, out, errOut io.Writer, o backupOptions) (sum backup.Summary, from string, err error) {
 	if o.path != "-" {
 		file, createErr := export.Create(o.path)
 		if createErr != nil {

@@ -18,8 +18,8 @@ import (
 	"likectl/pkg/store/datadir"
 )
 
-// runDated adds a backup to a folder. It deletes old ones only afterwards, so that failures never empty the folder.
-func runDated(ctx context.Context, out, errOut io.Writer, o backupOptions) error {
+// runDatedBackup adds a backup to a folder. It deletes old ones only afterwards, so that failures never empty the folder.
+func runDatedBackup(ctx context.Context, out, errOut io.Writer, o backupOptions) error {
 	if err := os.MkdirAll(o.dir, 0o700); err != nil {
 		return fmt.Errorf("no backup was written: %w", err)
 	}

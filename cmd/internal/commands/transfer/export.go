@@ -28,7 +28,7 @@ type exportOptions struct {
 	Counter string
 	User    string
 	// Pseudonymise puts pseudonyms in place of user ids.
-	Pseudonymise Pseudonymise
+	Pseudonymise pseudonymOptions
 	// NoWait leaves out acknowledged operations that still wait in the log or the spool.
 	NoWait bool
 	// Replica reads the edges from the databases' replicas.

@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/jobs/export"
 )
 
-// Pseudonymise holds the options for pseudonyms.
-type Pseudonymise struct {
+// pseudonymOptions holds the options for pseudonyms.
+type pseudonymOptions struct {
 	// SaltFile is the path of the file with the salt. If the path is empty, real user ids are written.
 	SaltFile string
 	// RotateAfter is the age at which the salt is replaced.
@@ -38,10 +38,10 @@ export as personal data. It cannot be imported.
 `
 
 // addPseudonymise adds the flags, and returns a function that checks them against the other options.
-func addPseudonymise(cmd *cobra.Command) func(o exportOptions) (Pseudonymise, error) {
+func addPseudonymise(cmd *cobra.Command) func(o exportOptions) (pseudonymOptions, error) {
 	set := cmd.Flags()
 	const month = 30 * 24 * time.Hour
-	var p Pseudonymise
+	var p pseudonymOptions
 	var enabled bool
 	rotate := cli.Days(month)
 	set.BoolVar(&enabled, "pseudonymise", false, "write pseudonyms in place of user ids; needs --salt-file")
@@ -49,7 +49,7 @@ func addPseudonymise(cmd *cobra.Command) func(o exportOptions) (Pseudonymise, er
 	set.Var(&rotate, "rotate-after", "age at which the salt is replaced, 1h to 3650d")
 	set.BoolVar(&p.ExactTime, "exact-time", false, "with --pseudonymise, keep liked_at to the microsecond instead of the day")
 
-	return func(o exportOptions) (Pseudonymise, error) {
+	return func(o exportOptions) (pseudonymOptions, error) {
 		p.RotateAfter = time.Duration(rotate)
 		if !enabled {
 			for _, name := range []string{"salt-file", "rotate-after", "exact-time"} {
@@ -57,7 +57,7 @@ func addPseudonymise(cmd *cobra.Command) func(o exportOptions) (Pseudonymise, er
 					return p, cli.Usagef("--%s goes with --pseudonymise", name)
 				}
 			}
-			return Pseudonymise{}, nil
+			return pseudonymOptions{}, nil
 		}
 
 		switch {
@@ -90,7 +90,7 @@ func sameFile(a, b string) bool {
 }
 
 // open loads the salt and prints its fingerprint. It returns nil if pseudonyms are off.
-func (p Pseudonymise) open(errOut io.Writer) (*export.Pseudonyms, error) {
+func (p pseudonymOptions) open(errOut io.Writer) (*export.Pseudonyms, error) {
 	if p.SaltFile == "" {
 		return nil, nil
 	}

@@ -30,7 +30,7 @@ type importOptions struct {
 	DryRun bool
 	// Widen lets rows of items make stored items more visible.
 	Widen bool
-	Comparing
+	compareOptions
 	// Batch is the number of lines sent to the store in one call, from 1 to likes.MaxApply.
 	Batch  int
 	Output cli.Output
@@ -41,8 +41,8 @@ type importOptions struct {
 	database string // name of the source database for messages; it contains no password
 }
 
-// streams holds the command's standard input and outputs.
-type streams struct {
+// importStreams holds the command's standard input and outputs.
+type importStreams struct {
 	in       io.Reader
 	out, err io.Writer
 }
@@ -50,7 +50,7 @@ type streams struct {
 // NewImportCmd returns the command.
 func NewImportCmd() *cobra.Command { return newImportCmd(runImport) }
 
-func newImportCmd(run func(context.Context, streams, importOptions) error) *cobra.Command {
+func newImportCmd(run func(context.Context, importStreams, importOptions) error) *cobra.Command {
 	var o importOptions
 	var format, onError string
 	cmd := &cobra.Command{
@@ -150,10 +150,10 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
 		if o.Widen && o.Reading.Table != store.ItemsTable {
 			return cli.Usagef("--widen is for --kind items")
 		}
-		if o.Comparing, err = comparing(o); err != nil {
+		if o.compareOptions, err = comparing(o); err != nil {
 			return err
 		}
-		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)
+		return run(cmd.Context(), importStreams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)
 	}
 	return cmd
 }

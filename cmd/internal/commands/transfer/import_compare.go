@@ -28,8 +28,8 @@ const (
 // minUnlikes is the number of likes that a repair may remove however few rows its source has.
 const minUnlikes = 100
 
-// Comparing holds the options of --compare.
-type Comparing struct {
+// compareOptions holds the options of --compare.
+type compareOptions struct {
 	Compare, Repair bool
 	// AsOf is when the source's export began, or zero.
 	AsOf time.Time
@@ -38,8 +38,8 @@ type Comparing struct {
 }
 
 // addComparingFlags adds the flags of a comparison, and returns a function that parses them.
-func addComparingFlags(cmd *cobra.Command) func(importOptions) (Comparing, error) {
-	var c Comparing
+func addComparingFlags(cmd *cobra.Command) func(importOptions) (compareOptions, error) {
+	var c compareOptions
 	var asOf string
 	set := cmd.Flags()
 	set.BoolVar(&c.Compare, "compare", false, "write nothing, and list the likes that only the source or only the service has")
@@ -47,7 +47,7 @@ func addComparingFlags(cmd *cobra.Command) func(importOptions) (Comparing, error
 	set.StringVar(&asOf, "as-of", "", "`TIME` at which the export of a compared file or pipe began, or how long ago, such as 10m")
 	set.Int64Var(&c.MaxUnlikes, "max-unlikes", 0, "let --repair remove up to `N` likes; default: as many as the source has rows, or 100")
 
-	return func(o importOptions) (_ Comparing, err error) {
+	return func(o importOptions) (_ compareOptions, err error) {
 		now := time.Now()
 		c.Compare = c.Compare || c.Repair
 		if c.AsOf, err = cli.ParseTime("--as-of", asOf, now); err != nil {
@@ -71,7 +71,7 @@ func addComparingFlags(cmd *cobra.Command) func(importOptions) (Comparing, error
 }
 
 // compare compares the source with the service, repairs the service if the options say so, and prints a report.
-func compare(ctx context.Context, s streams, o importOptions) (err error) {
+func compare(ctx context.Context, s importStreams, o importOptions) (err error) {
 	began := time.Now()
 	if err := o.describe(ctx); err != nil {
 		return err
@@ -82,7 +82,7 @@ func compare(ctx context.Context, s streams, o importOptions) (err error) {
 	}
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
 
-	c := &comparison{importOptions: o, streams: s, service: service, began: began}
+	c := &comparison{importOptions: o, importStreams: s, service: service, began: began}
 	err = c.run(ctx)
 	if err != nil && ctx.Err() != nil {
 		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; it is safe to run the command again", c.name()))
@@ -93,7 +93,7 @@ func compare(ctx context.Context, s streams, o importOptions) (err error) {
 // comparison is one run of --compare.
 type comparison struct {
 	importOptions
-	streams
+	importStreams
 	service  *service.Service
 	began    time.Time
 	snapshot importer.Snapshot

@@ -15,7 +15,7 @@ import (
 )
 
 // imported imports a file into a data folder, and returns the report and the notices.
-func imported(t *testing.T, data, text string, flags ...string) (report, string) {
+func imported(t *testing.T, data, text string, flags ...string) (importReport, string) {
 	t.Helper()
 	out, errOut, _, err := executeImport(t.Context(), nil, append(flags, write(t, "input", text), "--data", data, "--create", "--output", "json")...)
 	require.NoError(t, err)

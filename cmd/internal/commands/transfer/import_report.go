@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// report is the command's output. Lines counts the applied rows, or in a dry run the valid ones.
-type report struct {
+// importReport is the command's output. Lines counts the applied rows, or in a dry run the valid ones.
+type importReport struct {
 	File       string    `json:"file"`
 	Target     string    `json:"target,omitempty"`
 	DryRun     bool      `json:"dry_run"`
@@ -63,12 +63,12 @@ type badLine struct {
 	place string
 }
 
-func newReport(o importOptions, target string, sum importer.Summary, found importer.Findings, took time.Duration) report {
+func newImportReport(o importOptions, target string, sum importer.Summary, found importer.Findings, took time.Duration) importReport {
 	lines := sum.Applied()
 	if o.DryRun {
 		lines = sum.Lines
 	}
-	r := report{
+	r := importReport{
 		File: o.name(), Target: target, DryRun: o.DryRun, Lines: lines,
 		Changed: sum.Changed, Unchanged: sum.Unchanged, Superseded: sum.Superseded, Accepted: sum.Accepted,
 		Skipped: sum.Skipped, Through: sum.Through, Bad: []badLine{},
@@ -95,7 +95,7 @@ func newReport(o importOptions, target string, sum importer.Summary, found impor
 // rounded returns a duration in seconds, to the millisecond.
 func rounded(d time.Duration) float64 { return math.Round(d.Seconds()*1000) / 1000 }
 
-func (r report) print(w io.Writer, output cli.Output) error {
+func (r importReport) print(w io.Writer, output cli.Output) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(r)
 	}
@@ -166,7 +166,7 @@ func firstRows(p importer.Preview) (objects []map[string]string) {
 }
 
 // byCounter describes the likes of each counter, unless there are only plain ones.
-func (r report) byCounter() string {
+func (r importReport) byCounter() string {
 	if r.ByCounter["likes"] == r.Likes {
 		return ""
 	}
@@ -178,7 +178,7 @@ func (r report) byCounter() string {
 }
 
 // table returns the numbers in tab-separated columns.
-func (r report) table() string {
+func (r importReport) table() string {
 	text := "file\t" + r.File + "\n"
 	if r.Target != "" {
 		text += "into\t" + r.Target + "\n"

@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// target describes the store that receives the imported rows.
-type target struct {
+// importTarget describes the store that receives the imported rows.
+type importTarget struct {
 	// open opens the store. It is called only after the input has proved readable, so that a rejected file does
 	// not leave a new store behind.
 	open func() (*service.Service, error)
@@ -41,7 +41,7 @@ func tuneForImport(c *config.Config) (lanes int) {
 }
 
 // runImport performs the import and prints a report, even if the import fails partway.
-func runImport(ctx context.Context, s streams, o importOptions) (err error) {
+func runImport(ctx context.Context, s importStreams, o importOptions) (err error) {
 	if o.Compare {
 		return compare(ctx, s, o)
 	}
@@ -51,7 +51,7 @@ func runImport(ctx context.Context, s streams, o importOptions) (err error) {
 	}
 	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
 
-	t := &target{open: func() (*service.Service, error) {
+	t := &importTarget{open: func() (*service.Service, error) {
 		return o.Open(ctx, service.Options{Create: o.Create, Register: true})
 	}}
 	if err := o.describe(ctx); err != nil {
@@ -99,7 +99,7 @@ func unread(ctx context.Context, o importOptions, err error) error {
 }
 
 // importInto imports the input into t, and prints the report. A dry run only reads the input.
-func importInto(ctx context.Context, s streams, o importOptions, in *input, t *target) (err error) {
+func importInto(ctx context.Context, s importStreams, o importOptions, in *input, t *importTarget) (err error) {
 	reading, err := in.survey(ctx, s.err, o.Reading, o.Skip)
 	if err != nil {
 		return unread(ctx, o, err)
@@ -155,7 +155,7 @@ func importInto(ctx context.Context, s streams, o importOptions, in *input, t *t
 	// Skip the text report if the import failed before it processed any row.
 	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 {
 		found := reader.Findings()
-		r := newReport(o, to.Name, sum, found, time.Since(began))
+		r := newImportReport(o, to.Name, sum, found, time.Since(began))
 		r.UndatedSuperseded = work.UndatedSuperseded()
 		if err == nil {
 			r.Contested, err = work.Contested(ctx)

@@ -21,7 +21,7 @@ func TestAFileIsSortedAndAPipeIsNot(t *testing.T) {
 		require.NoError(t, err)
 		var got []likes.UserID
 		o := importOptions{Path: path, Batch: 3, Reading: importer.ReaderConfig{Types: likes.DefaultItemTypes()}}
-		require.NoError(t, importInto(t.Context(), streams{out: io.Discard, err: io.Discard}, o, in, &target{
+		require.NoError(t, importInto(t.Context(), importStreams{out: io.Discard, err: io.Discard}, o, in, &importTarget{
 			open: applying(func(_ context.Context, ms []likes.Mutation) []likes.Result {
 				for _, m := range ms {
 					got = append(got, m.Edge.User)

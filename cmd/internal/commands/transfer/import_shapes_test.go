@@ -173,7 +173,7 @@ func TestTheAdviceWorksAndErrsOnTheSafeSide(t *testing.T) {
 }
 
 // fieldsOf returns some fields of the first rows, with spaces between them.
-func fieldsOf(r report, fields string) string {
+func fieldsOf(r importReport, fields string) string {
 	var values []string
 	for _, row := range r.FirstRows {
 		for field := range strings.FieldsSeq(fields) {
@@ -227,7 +227,7 @@ func TestAnImportNeverWidensAnItem(t *testing.T) {
 	const open = "item_id,owner_id,visibility,state,counts\na,eva,public,live,shown\nb,eva,public,live,shown\nc,eva,public,live,shown\nd,eva,public,live,shown\n"
 	file, data := write(t, "likectl.yaml", textIDs), t.TempDir()
 	admin, call := serve(t, file, data)
-	importItems := func(flags ...string) (report, string) {
+	importItems := func(flags ...string) (importReport, string) {
 		out, notes, _, err := executeImport(t.Context(), strings.NewReader(open),
 			append(flags, "-", "--kind", "items", "--item-type", "post", "--admin", admin, "--data", data, "--output", "json")...)
 		require.NoError(t, err)

@@ -59,9 +59,9 @@ func file() string {
 	return b.String()
 }
 
-func decode(t *testing.T, out string) report {
+func decode(t *testing.T, out string) importReport {
 	t.Helper()
-	var r report
+	var r importReport
 	d := json.NewDecoder(strings.NewReader(out))
 	d.DisallowUnknownFields()
 	require.NoError(t, d.Decode(&r), out)
@@ -245,7 +245,7 @@ func TestWhatFailsBeforeAnythingWasApplied(t *testing.T) {
 		o.Reading.Types = types
 		in := &input{Reader: strings.NewReader("user_id,item_type,item_id\n7,product,4250\n"), close: func() error { return nil }}
 		var out bytes.Buffer
-		err = importInto(t.Context(), streams{out: &out, err: io.Discard}, o, in, &target{
+		err = importInto(t.Context(), importStreams{out: &out, err: io.Discard}, o, in, &importTarget{
 			open: applying(func(context.Context, []likes.Mutation) []likes.Result {
 				return []likes.Result{{Err: likes.Errorf(c.kind, "boom")}}
 			}),
@@ -271,7 +271,7 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 			return
 		}
 		var out bytes.Buffer
-		err = importInto(ctx, streams{out: &out, err: io.Discard}, o, in, &target{
+		err = importInto(ctx, importStreams{out: &out, err: io.Discard}, o, in, &importTarget{
 			open: applying(func(ctx context.Context, ms []likes.Mutation) []likes.Result {
 				defer func() { seen <- struct{}{} }()
 				return s.Apply(ctx, ms)
@@ -291,7 +291,7 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 }
 
 func TestImportExamplesParse(t *testing.T) {
-	cmd := newImportCmd(func(context.Context, streams, importOptions) error { return nil })
+	cmd := newImportCmd(func(context.Context, importStreams, importOptions) error { return nil })
 	for line := range strings.Lines(cmd.Example) {
 		_, command, _ := strings.Cut(line, "likectl import ")
 		args := strings.Fields(command)
@@ -300,7 +300,7 @@ func TestImportExamplesParse(t *testing.T) {
 				args[i] = "../../../../" + a
 			}
 		}
-		cmd := newImportCmd(func(context.Context, streams, importOptions) error { return nil })
+		cmd := newImportCmd(func(context.Context, importStreams, importOptions) error { return nil })
 		cmd.SetArgs(args)
 		t.Setenv("LIKECTL_POSTGRES_DSN", "")
 		require.NoError(t, cmd.Execute(), line)

@@ -76,12 +76,12 @@ servers and other commands refuse the store.`,
 // runRestore checks the backup, restores it unless --check is set, and prints a summary.
 func runRestore(ctx context.Context, in io.Reader, out, errOut io.Writer, o restoreOptions) error {
 	began := time.Now()
-	file, sum, err := check(ctx, in, errOut, o.path)
+	file, sum, err := checkBackup(ctx, in, errOut, o.path)
 	if file != nil {
 		defer func() { _ = file.Close() }()
 	}
 	if err != nil {
-		return unchanged(ctx, fmt.Errorf("%s: %w", o.path, err))
+		return notRestored(ctx, fmt.Errorf("%s: %w", o.path, err))
 	}
 
 	what := fmt.Sprintf("the backup of %s (tier %d)", sum.Header.CreatedAt.Format("2006-01-02 15:04:05 UTC"), sum.Header.Tier)
@@ -119,8 +119,8 @@ func warnOfMismatches(errOut io.Writer, sum backup.Summary, cfg config.Config) {
 	}
 }
 
-// unchanged wraps an error that occurred before the first write, to say that nothing was restored.
-func unchanged(ctx context.Context, err error) error {
+// notRestored wraps an error that occurred before the first write, to say that nothing was restored.
+func notRestored(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return cli.WithCode(cli.Interrupted, errors.New("interrupted; nothing was restored"))
 	}
@@ -130,9 +130,9 @@ func unchanged(ctx context.Context, err error) error {
 	return err
 }
 
-// check verifies the whole backup, and returns an open file from which the backup can be read again. If the input is
+// checkBackup verifies the whole backup, and returns an open file from which the backup can be read again. If the input is
 // not a regular file, check copies it to a temporary file.
-func check(ctx context.Context, in io.Reader, errOut io.Writer, path string) (file *os.File, sum backup.Summary, err error) {
+func checkBackup(ctx context.Context, in io.Reader, errOut io.Writer, path string) (file *os.File, sum backup.Summary, err error) {
 	open := func() (io.ReadCloser, error) { return io.NopCloser(in), nil }
 	if path != "-" {
 		info, err := os.Stat(path)
@@ -183,7 +183,7 @@ func requireRules(cfg config.Config, h backup.Header) error {
 // restore loads the backup into the configured store, and returns the store's name.
 func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.Writer, o restoreOptions) (into string, err error) {
 	if err := backup.SameTypes(sum.Header.ItemTypes, settings.ItemTypes(o.config), "items.types of the configuration"); err != nil {
-		return "", unchanged(ctx, err)
+		return "", notRestored(ctx, err)
 	}
 	if _, err := settings.NewCounters(o.config, sum.CounterTypes, "the backup"); err != nil {
 		return "", err
@@ -198,16 +198,16 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	// Open the store, and check that it accepts the backup.
 	assembly, err := service.Assemble(ctx, o.config, service.Options{Create: true, Restore: true, KeepBacklog: true})
 	if err != nil {
-		return "", unchanged(ctx, err)
+		return "", notRestored(ctx, err)
 	}
 	defer func() { err = errors.Join(err, assembly.Close(context.WithoutCancel(ctx))) }()
 	target, err := assembly.Backups().RestoreTarget(ctx)
 	if err != nil {
-		return "", unchanged(ctx, err)
+		return "", notRestored(ctx, err)
 	}
 	resumes, err := target.Accepts(ctx, sum)
 	if err != nil {
-		return "", unchanged(ctx, fmt.Errorf("%s: %w", assembly.Backend, err))
+		return "", notRestored(ctx, fmt.Errorf("%s: %w", assembly.Backend, err))
 	}
 	if o.dryRun {
 		return assembly.Backend, nil
@@ -224,7 +224,7 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 		counters = header.Counters.WithNew(counters, known)
 	}
 	if err := assembly.Databases.RecordRules(ctx, header.IDs, counters, header.Policy.Or(o.config.Policy())); err != nil {
-		return "", unchanged(ctx, err)
+		return "", notRestored(ctx, err)
 	}
 
 	if resumes {

@@ -31,12 +31,14 @@ type eraseOptions struct {
 	service.Target
 }
 
-type runFunc func(ctx context.Context, out, errOut io.Writer, o eraseOptions) error
+type eraseFunc func(ctx context.Context, out, errOut io.Writer, o eraseOptions) error
 
 // NewEraseCmd returns the command `likectl erase`.
-func NewEraseCmd() *cobra.Command { return newEraseCmd(runErase, verify, status, resume) }
+func NewEraseCmd() *cobra.Command {
+	return newEraseCmd(runErase, verifyErasure, showErasures, resumeErasures)
+}
 
-func newEraseCmd(run, verify, status, resume runFunc) *cobra.Command {
+func newEraseCmd(run, verify, status, resume eraseFunc) *cobra.Command {
 	var o eraseOptions
 	cmd := &cobra.Command{
 		Use:   "erase --user ID",
@@ -62,7 +64,7 @@ erase.log_retention and erase.backup_retention.`,
 	}
 	cli.UseTarget(cmd, &o.Target)
 	// prepare adds the shared flags and checks to a command.
-	prepare := func(cmd *cobra.Command, run runFunc) {
+	prepare := func(cmd *cobra.Command, run eraseFunc) {
 		cli.OutputFlag(cmd, &o.Output)
 		cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 			if cmd.Flags().Lookup("max-rate") != nil {
@@ -122,7 +124,7 @@ If a check fails, the exit code is 4 and the output says why.`,
 // NewMergeUsersCmd returns the command `likectl merge-users`.
 func NewMergeUsersCmd() *cobra.Command { return newMergeUsersCmd(runErase) }
 
-func newMergeUsersCmd(run runFunc) *cobra.Command {
+func newMergeUsersCmd(run eraseFunc) *cobra.Command {
 	var o eraseOptions
 	cmd := &cobra.Command{
 		Use:   "merge-users --from ID --into ID",

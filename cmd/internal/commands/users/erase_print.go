@@ -25,14 +25,14 @@ func printReceipt(w io.Writer, output cli.Output, r erase.Receipt) error {
 	rows := [][]string{
 		{"user_hash", r.UserHash},
 		{"store", r.Store},
-		{"begun_at", stamp(r.BegunAt)},
-		{"finished_at", stamp(r.FinishedAt)},
+		{"begun_at", erasureTime(r.BegunAt)},
+		{"finished_at", erasureTime(r.FinishedAt)},
 		{"merged", merged},
 		{"edges", number(r.Edges)},
 		{"tombstones", number(r.Tombstones)},
 		{"relations", number(r.Relations)},
-		{"log_expires_at", stamp(r.LogExpiresAt)},
-		{"backups_expire_at", stamp(r.BackupsExpireAt)},
+		{"log_expires_at", erasureTime(r.LogExpiresAt)},
+		{"backups_expire_at", erasureTime(r.BackupsExpireAt)},
 		{"signature", r.Signature},
 	}
 	if r.Remains != "" {
@@ -45,7 +45,7 @@ func printReceipt(w io.Writer, output cli.Output, r erase.Receipt) error {
 	return err
 }
 
-func stamp(t time.Time) string {
+func erasureTime(t time.Time) string {
 	if t.IsZero() {
 		return "not yet"
 	}
@@ -73,7 +73,7 @@ const (
 	stateFinished   = "erased"
 )
 
-func dryRun(ctx context.Context, out io.Writer, o eraseOptions, e *service.Service) error {
+func eraseDryRun(ctx context.Context, out io.Writer, o eraseOptions, e *service.Service) error {
 	at, begun, err := e.Erasure(ctx, o.User)
 	if err != nil {
 		return err
@@ -116,8 +116,8 @@ func stateOf(at store.Erasure, begun bool) string {
 
 func id(u likes.UserID) string { return strconv.FormatInt(int64(u), 10) }
 
-// verdict is the output of verify.
-type verdict struct {
+// erasureVerdict is the output of verify.
+type erasureVerdict struct {
 	User     string          `json:"user_id"`
 	Target   string          `json:"target"`
 	Erased   bool            `json:"erased"`
@@ -126,7 +126,7 @@ type verdict struct {
 
 func printFindings(w io.Writer, o eraseOptions, target string, found []erase.Finding) error {
 	if o.Output == cli.JSON {
-		return writeJSON(w, verdict{o.Name, target, len(found) == 0, append([]erase.Finding{}, found...)})
+		return writeJSON(w, erasureVerdict{o.Name, target, len(found) == 0, append([]erase.Finding{}, found...)})
 	}
 	if len(found) == 0 {
 		with := ""
@@ -159,7 +159,7 @@ func newUnfinished(user string, e store.Erasure) unfinished {
 	return unfinished{user, e.User.String(), e.Begun.UTC(), e.Merged, e.Edges, e.Tombstones, e.Relations}
 }
 
-func printStatus(w io.Writer, output cli.Output, target string, list []unfinished) error {
+func printErasureStatus(w io.Writer, output cli.Output, target string, list []unfinished) error {
 	if output == cli.JSON {
 		return writeJSON(w, map[string]any{"target": target, "unfinished": list})
 	}
@@ -173,7 +173,7 @@ func printStatus(w io.Writer, output cli.Output, target string, list []unfinishe
 		if u.Merged {
 			kind = "merge"
 		}
-		rows = append(rows, []string{u.User, kind, stamp(u.Begun), number(u.Edges + u.Tombstones + u.Relations)})
+		rows = append(rows, []string{u.User, kind, erasureTime(u.Begun), number(u.Edges + u.Tombstones + u.Relations)})
 	}
 	if err := cli.PrintTable(w, rows); err != nil {
 		return err

@@ -22,8 +22,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// withService opens the service for erasing users, calls do, and closes the service.
-func withService(ctx context.Context, o eraseOptions, do func(*service.Service) error) (err error) {
+// withErasingService opens the service for erasing users, calls do, and closes the service.
+func withErasingService(ctx context.Context, o eraseOptions, do func(*service.Service) error) (err error) {
 	e, err := o.Open(ctx, service.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
@@ -34,7 +34,7 @@ func withService(ctx context.Context, o eraseOptions, do func(*service.Service) 
 
 // runErase erases or merges a user and prints the receipt.
 func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
-	return withService(ctx, o, func(e *service.Service) error {
+	return withErasingService(ctx, o, func(e *service.Service) error {
 		if err := checkReceiptFile(ctx, o, e); err != nil {
 			return err
 		}
@@ -46,7 +46,7 @@ func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error 
 			return err
 		}
 		if o.DryRun {
-			return dryRun(ctx, out, o, e)
+			return eraseDryRun(ctx, out, o, e)
 		}
 		// Create the receipt file first, so that a bad path fails before anything is erased.
 		var file *export.File
@@ -58,7 +58,7 @@ func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error 
 		}
 		receipt, err := eraseUser(ctx, errOut, o, e)
 		if file != nil {
-			err = save(file, receipt, err)
+			err = saveReceipt(file, receipt, err)
 		}
 		if err != nil {
 			return err
@@ -87,9 +87,9 @@ func checkReceiptFile(ctx context.Context, o eraseOptions, e *service.Service) e
 	return cli.Usagef("--receipt: %s exists, and is not the receipt of this erasure; nothing was changed; name a new file", o.Receipt)
 }
 
-// save writes the receipt and commits the file. If err is not nil, the erasure has failed, and save discards the
+// saveReceipt writes the receipt and commits the file. If err is not nil, the erasure has failed, and it discards the
 // file instead.
-func save(file *export.File, receipt erase.Receipt, err error) error {
+func saveReceipt(file *export.File, receipt erase.Receipt, err error) error {
 	if err == nil {
 		err = writeJSON(file, receipt)
 		if err == nil {
@@ -170,7 +170,7 @@ func explainFailure(ctx context.Context, sum erase.Summary, err error) error {
 	}
 }
 
-func verify(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
+func verifyErasure(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 	var receipt *erase.Receipt
 	if o.Receipt != "" {
 		r, err := readReceipt(o.Receipt)
@@ -179,7 +179,7 @@ func verify(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 		}
 		receipt = &r
 	}
-	return withService(ctx, o, func(e *service.Service) error {
+	return withErasingService(ctx, o, func(e *service.Service) error {
 		if err := o.resolve(ctx, e.IDs, ids.Fresh); err != nil {
 			return err
 		}
@@ -222,8 +222,8 @@ func readReceipt(path string) (erase.Receipt, error) {
 	return erase.ReadReceipt(fileio.DecodeText(f))
 }
 
-func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
-	return withService(ctx, o, func(e *service.Service) error {
+func showErasures(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
+	return withErasingService(ctx, o, func(e *service.Service) error {
 		users, err := e.Unfinished(ctx, store.MaxErase)
 		if err != nil {
 			return err
@@ -248,12 +248,12 @@ func status(ctx context.Context, out, _ io.Writer, o eraseOptions) error {
 				list = append(list, newUnfinished(cmp.Or(texts[int64(u)], id(u)), at))
 			}
 		}
-		return printStatus(out, o.Output, e.Name, list)
+		return printErasureStatus(out, o.Output, e.Name, list)
 	})
 }
 
-func resume(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
-	return withService(ctx, o, func(e *service.Service) error {
+func resumeErasures(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
+	return withErasingService(ctx, o, func(e *service.Service) error {
 		var users atomic.Int64
 		bar := progress.Start(errOut, "users", func() progress.Sample { return progress.Sample{Done: users.Load()} })
 		sum, err := erase.Resume(ctx, e, o.PerSecond, func(likes.UserID, store.Erasure) error { users.Add(1); return nil })

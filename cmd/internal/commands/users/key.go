@@ -48,7 +48,7 @@ reconcile --item takes either form.`,
 			return cli.Usagef("give one of --user, --item and --number")
 		}
 		return at.With(cmd.Context(), service.Options{}, func(svc *service.Service) error {
-			answer, err := translate(cmd.Context(), svc.IDs, user, item, key)
+			answer, err := translateKey(cmd.Context(), svc.IDs, user, item, key)
 			if err == nil {
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), answer)
 			}
@@ -58,7 +58,7 @@ reconcile --item takes either form.`,
 	return cmd
 }
 
-func translate(ctx context.Context, codec ids.Codec, user, item, key string) (string, error) {
+func translateKey(ctx context.Context, codec ids.Codec, user, item, key string) (string, error) {
 	if !codec.Any() {
 		return "", likes.Errorf(likes.ErrInvalid, "the store has integer ids, which are their own numbers")
 	}

@@ -34,8 +34,8 @@ func (o purgeOptions) name() string {
 	return strings.TrimPrefix(o.Path, "./")
 }
 
-// streams holds the command's standard input and outputs.
-type streams struct {
+// purgeStreams holds the command's standard input and outputs.
+type purgeStreams struct {
 	in       io.Reader
 	out, err io.Writer
 }
@@ -43,7 +43,7 @@ type streams struct {
 // NewPurgeCmd returns the command.
 func NewPurgeCmd() *cobra.Command { return newPurgeCmd(runPurge) }
 
-func newPurgeCmd(run func(context.Context, streams, purgeOptions) error) *cobra.Command {
+func newPurgeCmd(run func(context.Context, purgeStreams, purgeOptions) error) *cobra.Command {
 	var o purgeOptions
 	var onError string
 	cmd := &cobra.Command{
@@ -90,7 +90,7 @@ likectl erase resume; a server also resumes it when it starts.`,
 		if err := checkRate(o.PerSecond); err != nil {
 			return err
 		}
-		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)
+		return run(cmd.Context(), purgeStreams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)
 	}
 	return cmd
 }

@@ -22,12 +22,12 @@ import (
 )
 
 // runPurge erases the listed users and prints a report, even if the erasure fails partway.
-func runPurge(ctx context.Context, s streams, o purgeOptions) (err error) {
+func runPurge(ctx context.Context, s purgeStreams, o purgeOptions) (err error) {
 	opened, err := o.Describe(ctx)
 	if err != nil {
 		return cli.Unchanged(err)
 	}
-	list, err := read(ctx, s.in, o, opened.Text.Users)
+	list, err := readUsers(ctx, s.in, o, opened.Text.Users)
 	if err != nil {
 		return err
 	}
@@ -39,10 +39,10 @@ func runPurge(ctx context.Context, s streams, o purgeOptions) (err error) {
 	defer func() { err = errors.Join(err, e.Close(context.WithoutCancel(ctx))) }()
 
 	began := time.Now()
-	if err := resolve(ctx, e.IDs, list, o.DryRun); err != nil {
+	if err := resolveUsers(ctx, e.IDs, list, o.DryRun); err != nil {
 		return cli.Unchanged(err)
 	}
-	r := newReport(o, e.Name, list)
+	r := newPurgeReport(o, e.Name, list)
 	if len(list.IDs) > 0 {
 		if o.DryRun {
 			r.Sum, err = previewPurge(ctx, s.err, list.IDs, e)
@@ -52,15 +52,15 @@ func runPurge(ctx context.Context, s streams, o purgeOptions) (err error) {
 	}
 	r.Seconds = math.Round(time.Since(began).Seconds()*1000) / 1000
 
-	err = explain(ctx, o, r.Sum, err)
+	err = explainPurgeError(ctx, o, r.Sum, err)
 	if printErr := r.print(s.out, o.Output); printErr != nil && err == nil {
 		err = printErr
 	}
 	return err
 }
 
-// resolve looks up the stored key of each text id in the list, and puts it in list.IDs.
-func resolve(ctx context.Context, codec ids.Codec, list importer.Users, dryRun bool) error {
+// resolveUsers looks up the stored key of each text id in the list, and puts it in list.IDs.
+func resolveUsers(ctx context.Context, codec ids.Codec, list importer.Users, dryRun bool) error {
 	mode := ids.Create
 	if dryRun {
 		mode = ids.Fresh
@@ -72,7 +72,7 @@ func resolve(ctx context.Context, codec ids.Codec, list importer.Users, dryRun b
 	return err
 }
 
-func read(ctx context.Context, stdin io.Reader, o purgeOptions, text bool) (importer.Users, error) {
+func readUsers(ctx context.Context, stdin io.Reader, o purgeOptions, text bool) (importer.Users, error) {
 	list, err := cli.ReadUsers(ctx, stdin, o.Path, o.Layout, text, o.Skip)
 	if _, bad := errors.AsType[*importer.LineError](err); bad {
 		err = fmt.Errorf("%w; correct the line, or leave out bad rows with --on-error skip", err)
@@ -125,8 +125,8 @@ func previewPurge(ctx context.Context, errOut io.Writer, users []likes.UserID, e
 	return sum, nil
 }
 
-// explain extends the error of a failed purge with how many users were erased and how to resume.
-func explain(ctx context.Context, o purgeOptions, sum erase.Summary, err error) error {
+// explainPurgeError extends the error of a failed purge with how many users were erased and how to resume.
+func explainPurgeError(ctx context.Context, o purgeOptions, sum erase.Summary, err error) error {
 	left := "nothing was changed: it was a dry run"
 	if !o.DryRun {
 		left = fmt.Sprintf("%s erased so far, and others may be partly erased; run the command again to resume",
@@ -169,7 +169,7 @@ type badLine struct {
 	place string
 }
 
-func newReport(o purgeOptions, target string, list importer.Users) *purgeReport {
+func newPurgeReport(o purgeOptions, target string, list importer.Users) *purgeReport {
 	r := &purgeReport{
 		File: o.name(), Target: target, DryRun: o.DryRun, Listed: len(list.IDs), Repeated: list.Repeated, Skipped: list.Skipped, Bad: []badLine{},
 	}

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/jobs/moderation"
 )
 
-type options struct {
+type retractOptions struct {
 	service.Target
 	selection   moderation.Retraction
 	users       []string
@@ -25,7 +25,7 @@ type options struct {
 
 // NewRetractCmd returns the command.
 func NewRetractCmd() *cobra.Command {
-	var o options
+	var o retractOptions
 	cmd := &cobra.Command{
 		Use:   "retract --user ID | --users FILE | --item TYPE:ID",
 		Short: "Take back a user's reactions and keep the account",
@@ -66,7 +66,7 @@ It cannot be undone, so check with --dry-run first. If it is interrupted, run it
 }
 
 // complete checks the flags and reads the list of users.
-func (o *options) complete(cmd *cobra.Command) (err error) {
+func (o *retractOptions) complete(cmd *cobra.Command) (err error) {
 	o.selection.Since, err = cli.ParseTime("--since", o.since, time.Now())
 	switch {
 	case err != nil:

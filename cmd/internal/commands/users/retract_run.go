@@ -28,7 +28,7 @@ type retractReport struct {
 	MergedInto map[string]string `json:"merged_into,omitempty"`
 }
 
-func (o *options) run(ctx context.Context, svc *service.Service, out, errOut io.Writer) error {
+func (o *retractOptions) run(ctx context.Context, svc *service.Service, out, errOut io.Writer) error {
 	if err := o.checkIDs(ctx, svc); err != nil {
 		return cli.Unchanged(usageerr.Mark(err))
 	}
@@ -56,7 +56,7 @@ func (o *options) run(ctx context.Context, svc *service.Service, out, errOut io.
 }
 
 // checkIDs finds a mistake in the flags before the first user is changed.
-func (o *options) checkIDs(ctx context.Context, svc *service.Service) (err error) {
+func (o *retractOptions) checkIDs(ctx context.Context, svc *service.Service) (err error) {
 	if o.file == "" && !o.selection.AllUsers {
 		_, err = svc.IDs.Parse(ctx, ids.Users, ids.Fresh, o.users...)
 	}
@@ -69,7 +69,7 @@ func (o *options) checkIDs(ctx context.Context, svc *service.Service) (err error
 }
 
 // retract removes the selected reactions while it shows progress. It returns the report even on failure.
-func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io.Writer) (*retractReport, error) {
+func (o *retractOptions) retract(ctx context.Context, m moderation.Moderator, errOut io.Writer) (*retractReport, error) {
 	r := &retractReport{DryRun: o.selection.DryRun, Listed: len(o.users), Counters: map[string]int64{}}
 	affected := map[int64]bool{}
 	var mu sync.Mutex
