@@ -19,6 +19,6 @@ tar -C "$work" -xJf "$here"/testdata/*/api.tar.xz
 broken=$(for package in "${public[@]}"; do
   "$apidiff" -incompatible "$work/${package//\//-}" "likectl/$package" | sed "s#^#$package #" || exit
 done) || exit
-broken=$(grep -vxFf "$here/api-removed.txt" <<<"$broken") || true # the changelog has a step for each of these
+broken=$(grep -vxFf "$here/api-removed.txt" <<<"$broken") || true # each has a step in the changelog, or is in an opaque type
 [ -z "$broken" ] || { printf '%s\nthese changes break programs written against the last release\n' "$broken"; exit 1; }
 echo "the public Go API is compatible with the last release"
