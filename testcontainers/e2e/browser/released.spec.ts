@@ -8,6 +8,7 @@ import { root, site, test } from "./server";
 test.skip(!process.env.LIKECTL_TEST_LONG, "runs in the nightly shard browsers");
 
 const lastRelease = "73db2665";
+const scriptInLastRelease = "pkg/internal/widget/web/main.js";
 const post = { type: "post", id: "1" };
 
 test("the last release's script and npm package work with this server", async ({ page, serve }, info) => {
@@ -22,7 +23,7 @@ test("the last release's script and npm package work with this server", async ({
   const tarball = project.run("npm", "pack", "--silent", "./released");
   project.run("npm", "install", "--offline", "--no-audit", project.path(tarball));
   const scripts = [
-    execFileSync("git", ["show", `${lastRelease}:pkg/api/widget/web/main.js`], { cwd: root, encoding: "utf8" }),
+    execFileSync("git", ["show", `${lastRelease}:${scriptInLastRelease}`], { cwd: root, encoding: "utf8" }),
     project.bundle(`import { configure } from "likectl"; configure(${JSON.stringify({ url, token })})`),
   ];
 
