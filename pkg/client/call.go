@@ -74,7 +74,12 @@ func (c *Client) call(ctx context.Context, q request, into any) (http.Header, er
 	if err := ctx.Err(); err != nil {
 		return nil, q.unsent(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
+
+	sender, timeout := c.reads, c.cfg.Timeout
+	if q.write {
+		sender, timeout = c.writes, timeout+c.cfg.WriteWait
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
 	var a attempt
@@ -82,7 +87,7 @@ func (c *Client) call(ctx context.Context, q request, into any) (http.Header, er
 	if err != nil {
 		return nil, err
 	}
-	response, err := c.http.Do(r)
+	response, err := sender.Do(r)
 	switch {
 	case err != nil && a.maybeSent():
 		return nil, q.unclear("no response: %w", err)

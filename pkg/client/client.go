@@ -22,19 +22,21 @@ type Config struct {
 	// User is the token's user; calls for other users return ErrInvalid. Use 0 with a service token, which may act for
 	// any user.
 	User likes.UserID
-	// HTTP is the client that sends the requests. If HTTP is nil, Open creates a client with up to MaxConns
-	// connections. In either case, redirects are not followed.
+	// HTTP is the client that sends the requests. If HTTP is nil, Open creates one for reads and one for
+	// writes, so that waiting writes delay no read. In either case, redirects are not followed.
 	HTTP *http.Client
-	// MaxConns limits the connections. Further calls wait for a free one.
+	// MaxConns limits the connections of each. Further calls wait for a free one.
 	MaxConns int
 	// Timeout bounds each request, in addition to the context's deadline. It should exceed the server's
 	// http.request_timeout.
 	Timeout time.Duration
+	// WriteWait is how much longer a write may take. It should exceed the server's http.max_write_wait.
+	WriteWait time.Duration
 }
 
-// Default returns a configuration for a service token, with 64 connections and a timeout of 10 s.
+// Default returns a configuration for a service token, with 64 connections and a timeout of 10 s, or 35 s for a write.
 func Default(baseURL string, token func(context.Context) (string, error)) Config {
-	return Config{URL: baseURL, Token: token, MaxConns: 64, Timeout: 10 * time.Second}
+	return Config{URL: baseURL, Token: token, MaxConns: 64, Timeout: 10 * time.Second, WriteWait: 25 * time.Second}
 }
 
 // Static returns a function for Config.Token that always returns the given token.
@@ -47,7 +49,8 @@ func Static(token string) func(context.Context) (string, error) {
 type Client struct {
 	cfg      Config
 	base     string
-	http     *http.Client
+	reads    *http.Client
+	writes   *http.Client
 	contract likes.Contract
 	types    likes.ItemTypes
 	text     ids.Text
@@ -100,7 +103,7 @@ func NewUntyped(cfg Config) (*Client, error) {
 	case cfg.Timeout <= 0:
 		return nil, likes.Errorf(likes.ErrInvalid, "timeout %v, want more than 0", cfg.Timeout)
 	}
-	return &Client{cfg: cfg, base: base, http: newHTTP(cfg)}, nil
+	return &Client{cfg: cfg, base: base, reads: newHTTP(cfg), writes: newHTTP(cfg)}, nil
 }
 
 func (c *Client) describe(ctx context.Context) (err error) {
@@ -144,7 +147,10 @@ func newHTTP(cfg Config) *http.Client {
 }
 
 // Close closes the idle connections. The client remains usable, and opens new connections when needed.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+func (c *Client) Close() {
+	c.reads.CloseIdleConnections()
+	c.writes.CloseIdleConnections()
+}
 
 // Contract implements [likes.Service]. It returns the contract fetched by
 // [Open].

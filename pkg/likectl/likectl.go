@@ -30,11 +30,12 @@ type Options struct {
 	Token string
 	// Issuer and Audience are the server's auth.issuer and auth.audience, if you changed them.
 	Issuer, Audience string
-	// HTTP replaces the default client, which has up to 64 connections.
+	// HTTP replaces the default client, which has up to 64 connections for reads and 64 for writes.
 	HTTP *http.Client
 }
 
-// Client calls a likectl service. It is safe for concurrent use. A request times out after 10 seconds.
+// Client calls a likectl service. It is safe for concurrent use. A read times out after 10 seconds. A write may wait
+// for its turn in a burst, and times out after 35 seconds.
 type Client struct {
 	service, public *client.Client
 	signer          *auth.Authority // nil without a secret

@@ -235,7 +235,8 @@ export class Entry {
                 return;
             if (!(error instanceof LikeError && error.temporary) || attempt === attempts)
                 throw error;
-            await new Promise((resolve) => setTimeout(resolve, backoff(attempt)));
+            const pause = (error.retryAfter ?? 0) * 1000 + backoff(attempt);
+            await new Promise((resolve) => setTimeout(resolve, pause));
             if (!replaced())
                 await this.#write(write, attempt + 1);
         }

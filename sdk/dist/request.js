@@ -1,5 +1,5 @@
 import { LikeError } from "./protocol.js";
-import { fetchApi, inBrowser, withTimeout } from "./runtime.js";
+import { fetchApi, inBrowser, timeouts, withTimeout } from "./runtime.js";
 function parameters(values) {
     const search = new URLSearchParams(); // that of React Native takes no list of pairs
     for (const [name, value] of Object.entries(values)) {
@@ -35,13 +35,15 @@ export async function request(method, url, fields, init) {
     // Some gateways drop the body of DELETE.
     const body = method === "POST" || method === "PUT" ? JSON.stringify(fields) : null;
     const search = body ? "" : String(parameters(fields));
+    const reads = method === "GET" || url.endsWith("/reactions");
+    const send = async (signal) => {
+        const received = await fetchApi(search ? `${url}?${search}` : url, { ...init, method, body, signal });
+        return [received, await received.text()];
+    };
     let response;
     let text;
     try {
-        [response, text] = await withTimeout(async (signal) => {
-            const received = await fetchApi(search ? `${url}?${search}` : url, { ...init, method, body, signal });
-            return [received, await received.text()];
-        }, init.signal);
+        [response, text] = await withTimeout(send, reads ? timeouts.read : timeouts.write, init.signal);
     }
     catch (thrown) {
         const { digest, cause } = thrown;

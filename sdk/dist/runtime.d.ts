@@ -1,6 +1,11 @@
+/** In a burst, a write waits for its turn for up to 20 s. */
+export declare const timeouts: {
+    read: number;
+    write: number;
+};
 export declare const inBrowser: boolean;
 /** Runs a request with a time limit. React Native has no AbortSignal.timeout. */
-export declare function withTimeout<T>(run: (signal: AbortSignal) => Promise<T>, stop?: AbortSignal | null): Promise<T>;
+export declare function withTimeout<T>(run: (signal: AbortSignal) => Promise<T>, timeout?: number, stop?: AbortSignal | null): Promise<T>;
 export declare function fetchUncached(url: string, init: RequestInit): Promise<Response>;
 /** Next.js caches a server's requests unless they opt out. In a browser, that would repeat each CORS preflight. */
 export declare function fetchApi(url: string, init: RequestInit): Promise<Response>;

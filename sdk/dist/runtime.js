@@ -1,13 +1,14 @@
 // The differences between browsers, servers, Cloudflare Workers and React Native.
-const requestTimeout = 15_000;
+/** In a burst, a write waits for its turn for up to 20 s. */
+export const timeouts = { read: 15_000, write: 35_000 };
 export const inBrowser = "document" in globalThis;
 /** Its fetch turns the option `cache` into a query parameter, which the API refuses. */
 const inReactNative = globalThis.navigator?.product === "ReactNative";
 /** Runs a request with a time limit. React Native has no AbortSignal.timeout. */
-export async function withTimeout(run, stop) {
+export async function withTimeout(run, timeout = timeouts.read, stop) {
     const controller = new AbortController();
     stop?.addEventListener("abort", () => controller.abort());
-    const timer = setTimeout(() => controller.abort(new Error("the request timed out")), requestTimeout);
+    const timer = setTimeout(() => controller.abort(new Error("the request timed out")), timeout);
     try {
         return await run(controller.signal);
     }

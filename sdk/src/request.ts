@@ -1,5 +1,5 @@
 import { LikeError } from "./protocol.js";
-import { fetchApi, inBrowser, withTimeout } from "./runtime.js";
+import { fetchApi, inBrowser, timeouts, withTimeout } from "./runtime.js";
 
 interface Problem {
   error?: unknown;
@@ -49,13 +49,16 @@ export async function request<T>(
   // Some gateways drop the body of DELETE.
   const body = method === "POST" || method === "PUT" ? JSON.stringify(fields) : null;
   const search = body ? "" : String(parameters(fields));
+  const reads = method === "GET" || url.endsWith("/reactions");
+  const send = async (signal: AbortSignal) => {
+    const received = await fetchApi(search ? `${url}?${search}` : url, { ...init, method, body, signal });
+    return [received, await received.text()] as const;
+  };
+
   let response: Response;
   let text: string;
   try {
-    [response, text] = await withTimeout(async (signal) => {
-      const received = await fetchApi(search ? `${url}?${search}` : url, { ...init, method, body, signal });
-      return [received, await received.text()] as const;
-    }, init.signal);
+    [response, text] = await withTimeout(send, reads ? timeouts.read : timeouts.write, init.signal);
   } catch (thrown) {
     const { digest, cause } = thrown as { digest?: string; cause?: { code?: string } };
     if (digest) throw thrown; // Next.js stops prerendering the page in this way
