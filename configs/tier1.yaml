@@ -127,9 +127,9 @@ postgres:
   replica_dsn: ""
   # Tier 1 promises current reads, so it uses the standby only if this is true.
   replica_reads: false
-  # Connections of this instance: one per lane of write, replay and tally, the
-  # rest serve reads.
-  max_conns: 8
+  # Most connections of this instance, opened when needed: one per lane of write,
+  # replay and tally, and the rest for reads.
+  max_conns: 32
   # Time after which Postgres cancels a statement. Keep it below write.timeout: a
   # cancelled statement surely was not applied, a client timeout leaves that unknown.
   statement_timeout: 3s
@@ -142,9 +142,8 @@ postgres:
 
 # Batching of likes and unlikes.
 write:
-  # Transactions in flight at once. Each waits for one disk read at a time, so a large
-  # store on a fast disk needs more: see docs/stores.md#slow-disks.
-  lanes: 2
+  # Most transactions in flight at once. Two are used while they are fast.
+  lanes: 16
   # Operations in one transaction.
   max_batch: 512
   # Operations that may wait in a lane; beyond it calls are refused at once.
@@ -202,10 +201,12 @@ http:
   max_header: 16384
   # Open connections; more are closed at once. Each needs a file descriptor.
   max_connections: 16384
-  # Concurrent requests, of which three quarters may be writes. Others queue for up to
-  # max_wait and then get 503 overloaded.
+  # Concurrent reads. Writes get a quarter as many places, or three quarters from tier 3
+  # on. Other reads queue for up to max_wait and then get 503 overloaded.
   max_in_flight: 1024
   max_wait: 1s
+  # How long a write waits for its turn in a burst. Give clients and proxies 15 s more.
+  max_write_wait: 20s
   # How long a read waits for the version in Like-Min-Version before it returns 503; at
   # most request_timeout. Tier 1 never has to wait.
   min_version_wait: 200ms

@@ -67,10 +67,9 @@ kafka:
 aggregate:
   # Lease TTL: how long a dead aggregator's partitions wait for another one.
   life: 2s
-  # Concurrent transactions per database and instance, and operations in each.
-  # Add lanes if the lag grows while the database's cores and disk have room: see
-  # docs/stores.md#slow-disks.
-  lanes: 2
+  # Most concurrent transactions per database and instance, and operations in each.
+  # Two are used while they are fast.
+  lanes: 16
   max_events: 4096
 
 visibility:

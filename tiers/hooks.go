@@ -3,6 +3,7 @@ package tiers
 import (
 	"time"
 
+	"likectl/pkg/base/batch"
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
@@ -29,7 +30,7 @@ func (h *Hooks) ofWritePath() writepath.Hooks { return h.ofTier2().Hooks }
 
 // ofInstance returns the hooks for an instance at tier 3 or above. Lower tiers call h.Wrote after each commit. This
 // instance commits nothing itself, so the returned hooks call h.Wrote when operations are acknowledged.
-func (h *Hooks) ofInstance(lanes int) tier3.Hooks {
+func (h *Hooks) ofInstance() tier3.Hooks {
 	instance := h.Instance
 	if h.Wrote == nil {
 		return instance
@@ -38,7 +39,7 @@ func (h *Hooks) ofInstance(lanes int) tier3.Hooks {
 		if h.Instance.Answered != nil {
 			h.Instance.Answered(ms, results)
 		}
-		tier3.PublishWritten(ms, results, lanes, h.Wrote)
+		tier3.PublishWritten(ms, results, batch.FewestLanes, h.Wrote)
 	}
 	return instance
 }

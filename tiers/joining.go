@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"likectl/pkg/base/batch"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/base/lifecycle"
 	"likectl/pkg/config"
@@ -36,10 +37,11 @@ func (s Stores) startCounting(ctx context.Context, cfg config.Config, c tier5.Co
 	for n := range s.Databases {
 		ledger := s.newLedger(n, tier4.LedgerConfig{Topic: b.Topic, Layout: cfg.Layout()})
 		opened.Push("ledger", ledger.Close)
-		b.Databases = append(b.Databases, tier3.Database{Store: joiningLedger{ledger, c.Allowed}})
+		width := batch.NewTimedWidth(cfg.Lanes(), tier3.LaneTime, func() bool { return false })
+		b.Databases = append(b.Databases, tier3.Database{Store: joiningLedger{ledger, c.Allowed}, Width: width})
 	}
 	limits := tier3.AggregatorConfig{
-		Member: "join-" + rand.Text(), LeaseTTL: cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
+		Member: "join-" + rand.Text(), LeaseTTL: cfg.Aggregate.Life, Lanes: cfg.Lanes(), MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
 	}
 	aggregator, err := tier3.StartAggregator(b, s.Dead, limits, reportingTo(c.Failed)) //nolint:contextcheck // the aggregator runs until stop
 	if err != nil {

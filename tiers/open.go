@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"likectl/pkg/access/visibility"
+	"likectl/pkg/base/admission"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/base/lifecycle"
@@ -66,6 +68,8 @@ type Tier struct {
 	// Spool stores operations during an outage. If Spool is nil, such operations are rejected.
 	Spool breaker.Spool
 
+	// Reads must be told of the API's reads. Writes give way while they pile up.
+	Reads admission.Reads
 	// Queued returns how many operations wait for a transaction.
 	Queued func() int
 	// Behind says how far the databases are behind the log, for the partitions that this process applies.
@@ -109,6 +113,9 @@ type Tier struct {
 	visibility atomic.Pointer[visibility.Guard] // the API's visibility check; nil if it needs no database that may be down
 	cache      *breaker.Backend                 // the circuit breaker of Redis; nil without one
 	sources    []database                       // empty if the databases have no circuit breakers
+
+	widths             []batch.Width // of each database's transactions
+	slowReadsElsewhere atomic.Bool   // see Tier.shareSlowReads
 
 	recounters []*tier4.Recounter // one for each database, from tier 4 on
 

@@ -30,6 +30,8 @@ func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error
 
 func (t *Tier) writes() writepath.Config {
 	w := writepath.Config{Issue: batching(t.cfg.Write), Replay: batching(t.cfg.Replay), Tally: batching(t.cfg.Tally), Retention: t.cfg.Events.Retention}
+	w.Issue.Lanes = t.laneLimit()
+	w.Width = t.newWriteWidth(0, writepath.LaneTime)
 	if t.stores.Engine == Postgres { // SQLite runs one transaction at a time and never interrupts it
 		w.Spread, w.Issue.Lead, w.Tally.Lead = true, true, true
 	}

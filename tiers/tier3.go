@@ -35,9 +35,11 @@ func appending(b config.Batch) batch.Config {
 }
 
 // reading returns the batch limits for the database reads before an append. Each batch is one statement with
-// a largely fixed cost, so batches are fewer and larger.
-func reading(b config.Batch) batch.Config {
-	b.Lanes = (b.Lanes + 1) / 2
+// a largely fixed cost, so batches are fewer and larger. They leave half of the read connections to the feeds.
+func (t *Tier) reading() batch.Config {
+	b := t.cfg.Write
+	connections := t.cfg.Postgres.MaxConns - t.cfg.Writers()
+	b.Lanes = max(min((b.Lanes+1)/2, t.laneLimit()/2, connections/2), 1)
 	b.MaxBatch *= 2
 	b.MaxQueue *= 2
 	return batching(b)
@@ -54,7 +56,7 @@ func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
 			return err
 		}
 	}
-	return t.startInstance(b, Tier3(), hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // batches outlive ctx; Close stops them
+	return t.startInstance(ctx, b, Tier3(), hooks.ofInstance())
 }
 
 // logBackends starts the clock and adds circuit breakers to the stores. It also returns one callback per database, which
@@ -147,6 +149,8 @@ func (t *Tier) unguarded(clk *clock.Clock) tier3.Backends {
 
 	for n, db := range s.Databases {
 		cluster := tier3.Database{Store: db, Sets: db}
+		cluster.Width = t.newWriteWidth(n, tier3.LaneTime)
+		cluster.ReadWidth = t.newWidth(n, t.cfg.Write.Lanes, writepath.LaneTime)
 		if shared := s.shared(n); shared != nil {
 			cluster.OutdateCache = shared.OutdateCache
 		}
@@ -240,7 +244,7 @@ func (t *Tier) newAggregator(ctx context.Context, b tier3.Backends, hooks tier3.
 	return tier3.StartAggregator(b, t.stores.Dead, tier3.AggregatorConfig{ //nolint:contextcheck // the aggregator runs until Close
 		Member:        t.member,
 		LeaseTTL:      cfg.Aggregate.Life,
-		Lanes:         cfg.Aggregate.Lanes,
+		Lanes:         t.laneLimit(),
 		MaxEvents:     cfg.Aggregate.MaxEvents,
 		Remembered:    cfg.Events.Retention,
 		CountedBefore: countedBefore,
@@ -253,7 +257,7 @@ func newMemberName() string {
 }
 
 // startInstance starts the service of this process.
-func (t *Tier) startInstance(b tier3.Backends, contract likes.Contract, hooks tier3.Hooks) error {
+func (t *Tier) startInstance(ctx context.Context, b tier3.Backends, contract likes.Contract, hooks tier3.Hooks) error {
 	cfg := t.cfg
 	types, err := cfg.ItemTypes()
 	if err != nil {
@@ -264,8 +268,8 @@ func (t *Tier) startInstance(b tier3.Backends, contract likes.Contract, hooks ti
 		own.Spool = roleSpool{waiting, &t.role}
 		t.Spool = waiting
 	}
-	service, err := tier3.Start(b, own, contract, tier3.Config{
-		Read:          reading(cfg.Write),
+	service, err := tier3.Start(b, own, contract, tier3.Config{ //nolint:contextcheck // batches outlive ctx; Close stops them
+		Read:          t.reading(),
 		Append:        appending(cfg.Write),
 		LocalCounters: t.localCounters(),
 		LocalBytes:    int64(cfg.Near.MaxBytes),
@@ -276,6 +280,8 @@ func (t *Tier) startInstance(b tier3.Backends, contract likes.Contract, hooks ti
 		return err
 	}
 	t.opened.Push("instance", service.Close)
+	t.opened.Go(ctx, "slow reads", t.shareSlowReads)
+
 	t.Service = service
 	t.Cache = service
 	t.Queued = service.Queued

@@ -67,7 +67,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 		t.Sharded = s.count
 		t.recoverMoves(ctx, s.ledgers[0].Leads)
 	}
-	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // batches outlive ctx; Close stops them
+	return t.startInstance(ctx, b, t.contract(), o.Hooks.ofInstance())
 }
 
 func (t *Tier) guardRegisters(ctx context.Context) (*breaker.Backend, error) {

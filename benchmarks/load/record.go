@@ -1,6 +1,7 @@
 package load
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -28,7 +29,7 @@ type Stats struct {
 	Latency, Service *hdrhistogram.Histogram
 }
 
-// Interval holds the statistics for one second of a run, over all kinds of request.
+// Interval holds the statistics for one second of a run.
 type Interval struct {
 	At         time.Duration // the interval's end, relative to the start of the measurement
 	OK, Failed int64
@@ -43,7 +44,8 @@ type shard struct {
 	// connection are left out, so it shows only the generator's own delay.
 	late     *hdrhistogram.Histogram
 	interval *hdrhistogram.Histogram
-	ok, bad  int64 // successes and failures in the current interval
+	ok, bad  int64  // successes and failures in the current interval
+	timed    []Kind // see Config.IntervalKinds
 	_        [64]byte
 }
 
@@ -75,7 +77,9 @@ func (s *shard) record(k Kind, latency, service, late time.Duration, idle bool, 
 	s.ok++
 	recordDuration(st.Latency, latency)
 	recordDuration(st.Service, service)
-	recordDuration(s.interval, latency)
+	if s.timed == nil || slices.Contains(s.timed, k) {
+		recordDuration(s.interval, latency)
+	}
 }
 
 // recordDuration records d in microseconds, clamped to the histogram's range.

@@ -53,6 +53,8 @@ type Config struct {
 	Seed    uint64
 	// Kinds is how many kinds of requests there are.
 	Kinds int
+	// IntervalKinds are the kinds whose latencies an [Interval] has. The default is all.
+	IntervalKinds []Kind
 	// Source returns the request generator for the connection with the given index.
 	Source func(connection int) Source
 	// Tick is called after every second of the measurement, from one goroutine.
@@ -124,6 +126,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	r := &run{cfg: cfg, start: time.Now(), shards: make([]*shard, min(cfg.Connections, 4))}
 	for i := range r.shards {
 		r.shards[i] = newShard(cfg.Kinds)
+		r.shards[i].timed = cfg.IntervalKinds
 	}
 	end := cfg.Warmup + cfg.Duration
 	var cancel context.CancelFunc

@@ -25,7 +25,7 @@ func (l *lab) openService(ctx context.Context, name string) (*tier1.Service, *po
 	c := config.Default()
 	db, err := postgres.Open(ctx, postgres.Config{
 		DSN: l.pg.DSN(name), MaxConns: c.Postgres.MaxConns, StatementTimeout: c.Postgres.StatementTimeout,
-		Writers: c.Write.Lanes + c.Replay.Lanes + c.Tally.Lanes,
+		Writers: c.Writers(),
 	})
 	if err != nil {
 		return nil, nil, err
@@ -36,6 +36,7 @@ func (l *lab) openService(ctx context.Context, name string) (*tier1.Service, *po
 	s, err := tier1.Start( //nolint:contextcheck // background writes must outlive ctx; Close stops them
 		db, clock.New(1), tiers.Contract(tiers.Postgres), writepath.Config{
 			Issue: lanes(c.Write), Replay: lanes(c.Replay), Tally: lanes(c.Tally), Retention: c.Events.Retention, Spread: true,
+			Width: batch.NewTimedWidth(c.Write.Lanes, writepath.LaneTime, func() bool { return false }),
 		}, writepath.Hooks{})
 	if err != nil {
 		return nil, nil, errors.Join(err, db.Close())

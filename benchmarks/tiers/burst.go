@@ -14,8 +14,8 @@ import (
 const (
 	// burstFactor multiplies the usual rate of likes and new items.
 	burstFactor = 10
-	// burstTimeout is how long a visitor waits in a burst. A request fails if it takes longer.
-	burstTimeout = 10 * time.Second
+	// burstTimeout is how long the button waits for a like. A request fails if it takes longer.
+	burstTimeout = 35 * time.Second
 )
 
 // The keys of Sample.Extra for a burst.
@@ -23,6 +23,7 @@ const (
 	failedLikesPercent     = "likes_failed_%"
 	failedFeedsPercent     = "feeds_failed_%"
 	countsOnlyFeedsPercent = "feeds_counts_only_%"
+	worstSecond            = "worst_second_median_ms"
 )
 
 // burst measures the usual visits while their writes are multiplied.
@@ -31,6 +32,7 @@ func (d *diskSystem) burst(ctx context.Context, length time.Duration) (runner.Sa
 		const writes = workload.MixedLikes + workload.MixedItems
 		writeRate := d.visitRate * writes / (writes + workload.MixedFeeds)
 		usual := visitors.withoutQueue(d.visitRate, length)
+		usual.IntervalKinds = []load.Kind{feedRequest}
 		extra := visitors.withoutQueue((burstFactor-1)*writeRate, length)
 		extra.Source = visitors.writeSource
 
@@ -47,7 +49,7 @@ func (d *diskSystem) burst(ctx context.Context, length time.Duration) (runner.Sa
 		if err := both.Wait(); err != nil {
 			return runner.Sample{}, err
 		}
-		return burstSample(usualRun, extraRun), nil
+		return burstSample(usualRun, extraRun, length), nil
 	})
 }
 
@@ -62,7 +64,7 @@ func (c *crowd) withoutQueue(rate float64, length time.Duration) load.Config {
 }
 
 // burstSample returns the latencies of the usual visits, and the shares of all requests that fell short.
-func burstSample(usual, extra load.Result) runner.Sample {
+func burstSample(usual, extra load.Result, length time.Duration) runner.Sample {
 	got := visitSample(usual)
 	addShortfalls(&got, extra)
 	got.Done += extra.Due
@@ -75,6 +77,14 @@ func burstSample(usual, extra load.Result) runner.Sample {
 	withoutOwn := feeds.Errors["200 "+countsOnly]
 	got.Set(failedFeedsPercent, percent(feeds.Sent-feeds.OK-withoutOwn, feeds.Sent))
 	got.Set(countsOnlyFeedsPercent, percent(withoutOwn, feeds.Sent))
+
+	var worst time.Duration
+	for _, second := range usual.Intervals {
+		if second.At < length+time.Second/2 { // later ones have only the slowest requests
+			worst = max(worst, second.P50)
+		}
+	}
+	got.Set(worstSecond, worst.Seconds()*1000)
 	return got
 }
 

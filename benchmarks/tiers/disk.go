@@ -17,8 +17,8 @@ const onDisk = "disk"
 const (
 	// diskBuffers is the megabytes of shared_buffers of all databases together, a sixth of the old store.
 	diskBuffers = 200
-	// manyConnections is the pool size of the SQL service, and of the systems with manyLanes.
-	manyConnections, manyLanes = 32, 16
+	// manyConnections is the pool size of the SQL service.
+	manyConnections = 32
 )
 
 // The disks. Two of them are five times slower than the ones that they stand for, so that two cores can saturate them.
@@ -50,24 +50,23 @@ for one request. With feeds, latencies are those of feeds, unless a column names
 	for tier := 1; tier <= 3; tier++ {
 		s := l.diskSite(onDisk, tier, 1, whole)
 		for _, program := range l.programs() {
-			usual := s.running(program, 0)
+			usual := s.running(program)
 			usual.addLikes(&p, commonDisk, slowedCommonDisk, slowedFastDisk)
 			usual.addFeeds(&p, commonDisk, busyRate)
-			s.running(program, manyLanes).addLikes(&p, slowedFastDisk)
 		}
 	}
 	for _, databases := range []int{2, 4} {
 		s := l.diskSite(onDisk, 3, databases, whole)
 		for _, program := range l.programs() {
-			s.running(program, 0).addLikes(&p, slowedCommonDisk)
+			s.running(program).addLikes(&p, slowedCommonDisk)
 		}
 	}
 
 	striped := l.diskSite(onDisk, 4, 1, l.dataset(short))
 	embedded := l.diskSQLite(l.dataset(imported))
 	for _, program := range l.programs() {
-		striped.running(program, 0).addSteadyLikes(&p)
-		embedded.running(program, 0).addCheckpoints(&p)
+		striped.running(program).addSteadyLikes(&p)
+		embedded.running(program).addCheckpoints(&p)
 	}
 	return p
 }
@@ -80,9 +79,8 @@ type diskSystem struct {
 	// Either the site or the yardstick is set.
 	site      *site
 	yardstick *yardstick
-	// program and lanes replace the lab's binary and the default lanes, if they are set.
+	// program replaces the lab's binary, if it is set.
 	program string
-	lanes   int
 	// speed is the disks' current limit.
 	speed containers.DiskSpeed
 }
@@ -123,15 +121,11 @@ func (l *lab) diskSQLite(d *dataset) *diskSystem {
 	return &diskSystem{oldSystem: l.oldSite(s), name: onSQLite, site: s}
 }
 
-// running returns a system on the same store with another binary or another number of lanes.
-func (d diskSystem) running(program string, lanes int) *diskSystem {
+// running returns a system on the same store with another binary.
+func (d diskSystem) running(program string) *diskSystem {
 	d.program = program
-	d.lanes = lanes
 	if program != "" {
 		d.name += " before"
-	}
-	if lanes > 0 {
-		d.name += fmt.Sprintf(", %d lanes", lanes)
 	}
 	return &d
 }
@@ -144,14 +138,6 @@ func (d *diskSystem) add(p *part, load runner.Traffic, run measure) {
 func (d *diskSystem) Enter(ctx context.Context) error {
 	if s := d.site; s != nil {
 		s.program = d.program
-		s.env = nil
-		if d.lanes > 0 {
-			s.env = []string{
-				fmt.Sprint("LIKECTL_WRITE_LANES=", d.lanes),
-				fmt.Sprint("LIKECTL_AGGREGATE_LANES=", d.lanes),
-				fmt.Sprint("LIKECTL_POSTGRES_MAX_CONNS=", manyConnections),
-			}
-		}
 	}
 	return d.oldSystem.Enter(ctx)
 }

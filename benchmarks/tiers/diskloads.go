@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +67,7 @@ func (d *diskSystem) predictLikes(disk containers.DiskSpeed) float64 {
 	return capacity.PredictLikes(d.site.tier, edges, capacity.Disks{
 		Databases: databases,
 		Machine:   capacity.Machine{Memory: diskBuffers << 20 / float64(databases), IOPS: float64(disk.IOPS)},
-		Lanes:     cmp.Or(d.lanes, config.Default().Write.Lanes),
+		Lanes:     config.Default().Write.Lanes,
 		Latency:   disk.Latency,
 	})
 }

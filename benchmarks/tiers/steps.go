@@ -35,7 +35,7 @@ With feeds and in the burst, latencies are those of feeds, unless a column names
 		l.diskSite(steps, 4, 1, l.dataset(imported)),
 	} {
 		for _, program := range l.programs() {
-			s.running(program, 0).addSteps(&p)
+			s.running(program).addSteps(&p)
 		}
 	}
 	return p

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/stretchr/testify/require"
@@ -74,8 +75,10 @@ func TestABurstCountsTheLikesOfBothLoads(t *testing.T) {
 	feeds.Sent = 50
 	feeds.OK = 40
 	feeds.Errors = map[string]int64{"200 " + countsOnly: 7, "200 " + partialFeeds: 1, "connection": 2}
+	usual.Intervals = []load.Interval{{P50: time.Millisecond}, {P50: time.Second}, {At: 2 * time.Minute, P50: time.Minute}}
 
-	got := burstSample(usual, run(90, 75))
+	got := burstSample(usual, run(90, 75), time.Minute)
+	require.InDelta(t, 1000, got.Extra[worstSecond], 0.01)
 	require.InDelta(t, 20, got.Extra[failedLikesPercent], 0.01)
 	require.InDelta(t, 6, got.Extra[failedFeedsPercent], 0.01, "a feed that lacks items has failed")
 	require.InDelta(t, 14, got.Extra[countsOnlyFeedsPercent], 0.01)

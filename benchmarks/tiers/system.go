@@ -35,8 +35,6 @@ type system struct {
 	more, limits string
 	// program, if set, is the binary that runs instead of the lab's.
 	program string
-	// env holds more variables for its servers.
-	env []string
 	// coldJava skips the warm-up of Kafka and Cassandra at the start.
 	coldJava bool
 	// Optional hooks:
@@ -266,7 +264,7 @@ func (s *system) serve(ctx context.Context, name, roles string) (*instance, erro
 	if err != nil {
 		return nil, err
 	}
-	env := append([]string{"LIKECTL_STOP_DELAY=0s"}, s.env...)
+	env := []string{"LIKECTL_STOP_DELAY=0s"}
 	p, err := process.Start(ctx, dir, env, s.likectl().Likectl, func(listen string) []string {
 		if name == aggregator { // an aggregator listens only on its admin address
 			listen, admin = admin, listen

@@ -155,15 +155,17 @@ tests:
   - name: "LikectlQueueFilling"
     interval: 15s
     input_series:
-      - {series: 'likectl_queued_operations{job="likectl",instance="a"}', values: '9000x80'}
+      - {series: 'likectl_queued_operations{job="likectl",instance="a"}', values: '256x80'}
+      - {series: 'likectl_waiting_requests{job="likectl",instance="a"}', values: '3000x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 3m
         exp_samples: [{labels: '{alertname="LikectlQueueFilling"}', value: 1}]
-  - name: "no alert: a full lane for a moment, half of one all the time"
+  - name: "no alert: a full queue for a moment, and a short one all the time"
     interval: 15s
     input_series:
-      - {series: 'likectl_queued_operations{job="likectl",instance="a"}', values: '4000x8 16000x1 4000x80'}
+      - {series: 'likectl_queued_operations{job="likectl",instance="a"}', values: '256x90'}
+      - {series: 'likectl_waiting_requests{job="likectl",instance="a"}', values: '1000x8 8000x1 1000x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 150s

@@ -71,12 +71,12 @@ groups:
           data: "No data is at risk."
           run: "likectl top --data DIR --admin http://127.0.0.1:9090; is Redis down? curl -s http://127.0.0.1:9090/readyz"
       - alert: LikectlQueueFilling
-        expr: likectl_queued_operations > 8192
+        expr: likectl_queued_operations + likectl_waiting_requests > 2048
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} operations wait on {{ $labels.instance }}: half of what the default write.max_queue and write.lanes hold"
-          data: "Nothing is lost. When the queue is full, writes are refused at once (503 overloaded, nothing applied)."
+          summary: "{{ $value }} operations wait on {{ $labels.instance }}: the store has been too slow for them for a minute"
+          data: "Nothing is lost. A write that has waited for http.max_write_wait is refused (503 overloaded, nothing applied)."
           run: "likectl doctor -c FILE; likectl top --data DIR --admin http://127.0.0.1:9090 names hot items"
       - alert: LikectlCommitFailures
         expr: sum by (job, instance, kind, reason) (increase(likectl_commit_failures_total[5m])) > 0

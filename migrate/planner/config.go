@@ -146,9 +146,6 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 		cfg.Roles = append(cfg.Roles, config.RoleAggregator)
 	}
 
-	// The trackers of hot and recent items were sized for the original number of lanes, so do not exceed that number.
-	cfg.Write.Lanes = min(cfg.Write.Lanes, own.Write.Lanes)
-
 	cfg.Embedded = side.Embedded
 	if cfg.Embedded {
 		cfg.Postgres.DSN, cfg.Postgres.Clusters = "", nil

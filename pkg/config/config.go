@@ -89,7 +89,7 @@ type Postgres struct {
 	Schema           string        `mapstructure:"schema" doc:"schema of likectl's tables, which likectl schema up creates; empty: the role's default, usually public"`
 	ReplicaDSN       Secret        `mapstructure:"replica_dsn" doc:"connection string of a standby, which answers reads while the primary is down, and lists at tier 2; tier 1 needs replica_reads"`
 	ReplicaReads     bool          `mapstructure:"replica_reads" doc:"let tier 1 answer from replica_dsn, marked stale, while the primary is down; the other tiers always do"`
-	MaxConns         int           `mapstructure:"max_conns" doc:"connections of this instance; lanes need one each, reads use the rest"`
+	MaxConns         int           `mapstructure:"max_conns" doc:"most connections of this instance to each database, opened when needed; lanes take one each, reads use the rest"`
 	StatementTimeout time.Duration `mapstructure:"statement_timeout" doc:"time after which Postgres cancels a statement"`
 	Partitions       int           `mapstructure:"partitions" doc:"hash partitions of the edges table, applied by likectl schema up while it is empty; 1: not partitioned"`
 	AllowUnsafe      bool          `mapstructure:"allow_unsafe" doc:"start even if the server's fsync or full_page_writes is off and a crash loses likes"`
@@ -97,7 +97,7 @@ type Postgres struct {
 
 // Batch configures how writes are queued and grouped into transactions.
 type Batch struct {
-	Lanes    int           `mapstructure:"lanes" doc:"transactions in flight at once"`
+	Lanes    int           `mapstructure:"lanes" doc:"most transactions in flight at once"`
 	MaxBatch int           `mapstructure:"max_batch" doc:"operations in one transaction"`
 	MaxQueue int           `mapstructure:"max_queue" doc:"operations that may wait in a lane; beyond it calls are refused at once"`
 	Timeout  time.Duration `mapstructure:"timeout" doc:"time after which a transaction is abandoned and reported as uncertain"`
@@ -126,8 +126,9 @@ type HTTP struct {
 	MaxBody           int64         `mapstructure:"max_body" doc:"bytes of a request body"`
 	MaxHeader         int           `mapstructure:"max_header" doc:"bytes of a request's line and headers, and of each connection's buffer"`
 	MaxConnections    int           `mapstructure:"max_connections" doc:"open connections; more are closed at once"`
-	MaxInFlight       int           `mapstructure:"max_in_flight" doc:"requests in the service at once, of which three quarters may be writes; more wait"`
-	MaxWait           time.Duration `mapstructure:"max_wait" doc:"how long a request queues before it is refused as overloaded"`
+	MaxInFlight       int           `mapstructure:"max_in_flight" doc:"reads in the service at once; writes get a quarter as many places, or three quarters from tier 3 on; more wait"`
+	MaxWait           time.Duration `mapstructure:"max_wait" doc:"how long a read queues before it is refused as overloaded, and a write while no write succeeds"`
+	MaxWriteWait      time.Duration `mapstructure:"max_write_wait" doc:"how long a write waits for its turn in a burst; give clients and proxies 15 s more"`
 
 	MinVersionWait time.Duration `mapstructure:"min_version_wait" doc:"how long a read waits for the version in Like-Min-Version, at most request_timeout"`
 
@@ -268,7 +269,7 @@ func Default() Config {
 		Roles:       roles(),
 		Regions:     []Region{},
 		Global:      Global{Writer: WriterAggregators, AuditRetention: 30 * 24 * time.Hour},
-		Postgres:    Postgres{Clusters: []Database{}, MaxConns: 8, StatementTimeout: defaults.StatementTimeout, Partitions: 1},
+		Postgres:    Postgres{Clusters: []Database{}, MaxConns: 32, StatementTimeout: defaults.StatementTimeout, Partitions: 1},
 		Kafka:       defaultKafka(),
 		Cassandra:   defaultCassandra(),
 		Filter:      defaultFilter(),
@@ -283,7 +284,8 @@ func Default() Config {
 		HTTP: HTTP{
 			RequestTimeout: 5 * time.Second, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second,
 			WriteTimeout: 30 * time.Second, IdleTimeout: 60 * time.Second,
-			MaxBody: 1 << 20, MaxHeader: 16 << 10, MaxConnections: 16_384, MaxInFlight: 1024, MaxWait: time.Second,
+			MaxBody: 1 << 20, MaxHeader: 16 << 10, MaxConnections: 16_384, MaxInFlight: 1024,
+			MaxWait: time.Second, MaxWriteWait: 20 * time.Second,
 			MinVersionWait: 200 * time.Millisecond, Gzip: true, CORS: CORS{Origins: []string{}, MaxAge: 2 * time.Hour},
 		},
 		Limits: Limits{

@@ -52,7 +52,7 @@ var harmlessDefaults = []string{
 	write.max_queue write.timeout replay.lanes replay.max_batch replay.max_queue replay.timeout tally.lanes tally.max_batch
 	tally.max_queue tally.timeout erase.max_rate http.request_timeout http.read_header_timeout http.read_timeout
 	http.write_timeout http.idle_timeout http.max_body http.max_header http.max_connections http.max_in_flight http.max_wait
-	http.min_version_wait http.base_path http.gzip http.cors.max_age log.level log.format telemetry.sample_ratio`,
+	http.max_write_wait http.min_version_wait http.base_path http.gzip http.cors.max_age log.level log.format telemetry.sample_ratio`,
 }
 
 // A server that starts without its file gets the defaults of all keys that the store does not record.

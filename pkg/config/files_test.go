@@ -101,10 +101,23 @@ func TestTheSchemaReachesEveryKindOfDSN(t *testing.T) {
 	}
 }
 
+func TestTheLanesFitTheConnections(t *testing.T) {
+	for yaml, lanes := range map[string]int{
+		"tier: 1":                            16,
+		"tier: 1\nwrite: {lanes: 1}":         1,
+		"tier: 3\naggregate: {lanes: 8}":     8,
+		"tier: 3\npostgres: {max_conns: 8}":  2,
+		"tier: 1\npostgres: {max_conns: 16}": 10,
+	} {
+		cfg, err := Load(write(t, yaml), nil)
+		require.NoError(t, err, yaml)
+		require.Equal(t, lanes, cfg.Lanes(), yaml)
+	}
+}
+
 func TestPreflightFindsWhatStoresAndFilesRefuse(t *testing.T) {
 	for yaml, key := range map[string]string{
 		"postgres: {dsn: 'postgres://h:port/d'}":                               "postgres.dsn",
-		"postgres: {dsn: 'postgres://h/d'}\naggregate: {lanes: 8}":             "postgres.dsn",
 		"redis: {counter_ttl: 1s}":                                             "redis",
 		"kafka: {dead_letter_topic: 'a b'}":                                    "kafka",
 		"kafka: {tls: true, cert_file: c.pem}":                                 "kafka",

@@ -266,8 +266,8 @@ func (c Config) problems() (bad []Problem) {
 
 	check(c.Postgres.StatementTimeout < min(c.Write.Timeout, c.Replay.Timeout, c.Tally.Timeout),
 		"postgres.statement_timeout", "want less than write.timeout, replay.timeout and tally.timeout")
-	check(c.Postgres.DSN == "" || c.Postgres.MaxConns > c.Write.Lanes+c.Replay.Lanes+c.Tally.Lanes, "postgres.max_conns",
-		"want more than write.lanes, replay.lanes and tally.lanes together: each lane needs one, reads use the rest")
+	check(c.Postgres.DSN == "" || c.Postgres.MaxConns > c.Writers(), "postgres.max_conns",
+		fmt.Sprintf("want more than %d: each lane for likes, replays and tallies needs one, and reads use the rest", c.Writers()))
 	check(c.Postgres.Partitions <= maxPartitions, "postgres.partitions", fmt.Sprintf("want at most %d", maxPartitions))
 
 	check(c.HTTP.WriteTimeout > c.HTTP.ReadTimeout+c.HTTP.RequestTimeout, "http.write_timeout",

@@ -87,12 +87,3 @@ func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 	}
 	return bad
 }
-
-// Writers returns how many connections to each database are kept for writes.
-func (c Config) Writers() int {
-	writers := c.Write.Lanes + c.Replay.Lanes + c.Tally.Lanes
-	if c.Needs().Log {
-		return max(writers, c.Aggregate.Lanes+1)
-	}
-	return writers
-}

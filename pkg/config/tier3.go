@@ -42,7 +42,7 @@ type Kafka struct {
 // Aggregate configures the aggregators, which apply the log to the databases.
 type Aggregate struct {
 	Life      time.Duration `mapstructure:"life" doc:"lease TTL: how long a dead aggregator's partitions wait for another one"`
-	Lanes     int           `mapstructure:"lanes" doc:"concurrent transactions per database and instance"`
+	Lanes     int           `mapstructure:"lanes" doc:"most concurrent transactions per database and instance"`
 	MaxEvents int           `mapstructure:"max_events" doc:"operations in one transaction"`
 }
 
@@ -63,7 +63,7 @@ func defaultKafka() Kafka {
 }
 
 func defaultAggregate() Aggregate {
-	return Aggregate{Life: 2 * time.Second, Lanes: 2, MaxEvents: 4096}
+	return Aggregate{Life: 2 * time.Second, Lanes: 16, MaxEvents: 4096}
 }
 
 // ReplicaDSNs returns the connection string of each database's replica, or "" if it has none that the tier uses.

@@ -33,7 +33,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 		if err := s.uncertainCommits.outwait(ctx, len(tx.Writes), func(i int) likes.Edge { return tx.Writes[i].Edge }); err != nil {
 			return err
 		}
-		if !s.primaryBreaker.Up() {
+		if !s.primaryBreaker.Up() || s.justTimedOut() {
 			return s.spoolWrites(ctx, tx.Writes, out, arrived, time.Time{})
 		}
 		if err := s.raise(ctx, tx.Writes, arrived); err != nil {
@@ -48,6 +48,9 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	killpoint.Here("before commit")
 	until, err := s.commit(ctx, func(ctx context.Context) error { return s.primary.Commit(ctx, tx, out) })
 	if err != nil {
+		if spoolable(err) && time.Since(began) >= afterTimeout {
+			s.timedOut.Store(new(time.Now()))
+		}
 		return s.spoolAfter(ctx, err, tx.Writes, out, arrived, until)
 	}
 
@@ -60,6 +63,16 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	}
 	s.startUpdate(ctx, row, s.keepWritten(tx.Writes, out, began), asOf, written)
 	return nil
+}
+
+// afterTimeout is how long writes go straight to the spool after a commit has failed that took at least as long.
+const afterTimeout = time.Second
+
+// justTimedOut reports whether a slow commit has just failed, as on a locked table. The writes that have waited behind it have
+// no time for another such attempt. The circuit breaker stays closed, because its probes succeed.
+func (s *Service) justTimedOut() bool {
+	at := s.timedOut.Load()
+	return at != nil && time.Since(*at) < afterTimeout
 }
 
 // keepWritten stores the new values in the in-process cache, and returns the counts for Redis.

@@ -74,6 +74,7 @@
 // While Redis is down, dirty rows accumulate and reads go to the primary. While the primary is down, new operations get a
 // timestamp and are spooled, and replays are rejected. Reads then return the newest value from a replica or a cache,
 // flagged as stale. An item with no known value gets an error. Each instance detects outages for itself ([breaker.Breaker]).
+// Operations are also spooled for a second after a commit has timed out.
 //
 // A crash of the process or of Redis loses nothing. A Postgres crash has the same effect as at tier 1. Losing an
 // instance's disk loses the operations in its spool.

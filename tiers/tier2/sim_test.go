@@ -150,6 +150,8 @@ func (r *run) boot(t *testing.T, n int) {
 		Writes:        writepath.Config{Issue: b, Replay: b, Tally: b, Retention: 24 * time.Hour},
 		LocalCounters: 1000, LocalBytes: 1 << 20,
 	}
+	cfg.Writes.Issue.Lanes = 4
+	cfg.Writes.Width = k.Width(cfg.Writes.Issue.Lanes)
 	if r.On("bursts") && r.Seed%4 < 2 {
 		cfg.LocalCounters, cfg.LocalItems = 1, 1000 // an item's counts evict each other, and only its record keeps both
 	}

@@ -94,6 +94,7 @@ type Service struct {
 	started          time.Time
 	cleaner          cleaner
 	uncertainCommits uncertainCommits
+	timedOut         atomic.Pointer[time.Time]     // when a slow commit last failed
 	updated          atomic.Pointer[chan struct{}] // closed when all cache updates so far are over
 
 	stop    context.CancelFunc

@@ -1,6 +1,7 @@
 package tier3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/base/batch"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
@@ -25,10 +27,9 @@ type AggregatorConfig struct {
 	// LeaseTTL is the lease TTL. Leases are renewed four times per TTL, and at least
 	// twice a second.
 	LeaseTTL time.Duration
-	// Lanes is the number of windows that may be applied to one database concurrently. The partitions are divided among
-	// the lanes.
+	// Lanes limits the windows that are applied to one database concurrently; see [Database.Width].
 	Lanes int
-	// MaxEvents limits the events in one window.
+	// MaxEvents limits the events in one round of windows.
 	MaxEvents int
 	// Remembered is how long the databases keep the ids of tally events, to detect duplicates.
 	Remembered time.Duration
@@ -233,6 +234,7 @@ type applier struct {
 	changes   *sharedcache.ChangeLog
 	setSource store.SetSource
 
+	width   batch.Width
 	lanes   []*lane
 	sweeper *sweeper
 
@@ -284,7 +286,8 @@ func newApplier(n int, c Database, b Backends, dead store.Log, cfg AggregatorCon
 		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: sharedcache.ChangeLogOf(b.Cache, b.CacheBreaker),
 	}
 	p.lookupSize.Store(lookBack)
-	for range cfg.Lanes {
+	p.width = cmp.Or[batch.Width](c.Width, batch.FixedWidth(cfg.Lanes))
+	for range min(cfg.Lanes, batch.FewestLanes) {
 		p.lanes = append(p.lanes, newLane(p))
 	}
 	p.sweeper = &sweeper{applier: p, wake: make(chan struct{}, 1)}
@@ -352,7 +355,7 @@ func (p *applier) lease(ctx context.Context) error {
 		case p.in(&ownSlots.frozen, lease.Partition):
 			frozen = true
 		case p.in(&ownSlots.home, lease.Partition):
-			l := p.laneOf(lease.Partition)
+			l := p.spread(lease.Partition) % len(p.lanes)
 			granted[l] = append(granted[l], grant{lease, asked, epoch, ownSlots})
 		}
 	}
@@ -370,10 +373,10 @@ func (p *applier) lease(ctx context.Context) error {
 	return nil
 }
 
-// laneOf returns the lane that applies a partition. It depends on the partition alone, so a lease never changes lanes.
-// An item's stripes are a power of two apart, so the partition's own number would put them all into one lane.
-func (p *applier) laneOf(partition int) int {
-	return (p.layout.GroupOf(partition) + p.layout.StripeOf(partition)) % len(p.lanes)
+// spread returns the number that chooses a partition's lane and window. An item's stripes are a power of two apart, so the
+// partition's own number would put them all into one.
+func (p *applier) spread(partition int) int {
+	return p.layout.GroupOf(partition) + p.layout.StripeOf(partition)
 }
 
 // in reports whether any of the slots maps to a partition.

@@ -38,6 +38,7 @@ type call struct {
 	ops     []operation
 	edges   []likes.Edge
 	lanes   []int
+	widths  []int // see Service.readWidths
 	known   []batch.Answer[known]
 	records []record
 	places  []batch.Answer[place]

@@ -74,7 +74,8 @@
 //
 // # Batching
 //
-// Under load, an aggregator starts a transaction in each lane at most every 100 ms, so that each holds more likes.
+// Under load, an aggregator starts a round in each of its two lanes at most every 100 ms, so that each holds more likes.
+// A round is one transaction. If rounds are slow, a lane divides its partitions among several that run at once.
 // Likes that the instance found to be new are inserted without a check. If one exists after all, or its user has been
 // erased, the transaction fails and is repeated with the check.
 //

@@ -267,7 +267,7 @@ func (in *intake) push(ctx context.Context, events []held, upTo int64) error {
 
 // peek copies a limited number of pending events to w, for the next window. It returns the number of events copied and the
 // offset at which the window ends.
-func (in *intake) peek(w *windowBuffers, most int) (n int, to int64) {
+func (in *intake) peek(w *window, most int) (n int, to int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	n, to = len(in.events), in.upTo

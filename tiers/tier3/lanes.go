@@ -11,12 +11,13 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/localcache"
 	"likectl/pkg/store"
-	"likectl/pkg/store/fold"
 )
 
-// lane applies a subset of the partitions to one database, one window at a time. Records that arrive during a commit form
-// the next window. Only the lane's goroutine accesses the state of its partitions, except that other goroutines also use
-// each partition's log reader (partitionState.intake).
+// lane applies a subset of the partitions to one database, in rounds. Records that arrive during a round form the next one.
+// A round has one window, or several at once while windows are slow, so a lease never has to change lanes.
+//
+// Only the lane's goroutine accesses the state of its partitions, except that other goroutines also use each
+// partition's log reader (partitionState.intake).
 type lane struct {
 	*applier
 	ready chan struct{} // signals new records or new leases
@@ -28,8 +29,10 @@ type lane struct {
 	leased []*partitionState // the state of each leased partition, sorted by partition
 	of     []*partitionState // the same states, indexed by partition; an entry may outlive its lease
 	from   int               // rotates the partition that each window starts with
-	most   int               // maximum events in the next window; lowered after a window fails or is slow
-	// eventCost is the highest recent time for an event in a window.
+	most   int               // maximum events in the next round; lowered after a round fails or is slow
+	// windows are those of the last round. They divide the leased partitions.
+	windows []*window
+	// eventCost is the highest recent time for an event in a round.
 	eventCost time.Duration
 	// passing allows the next window to be committed even if it has no events. Such a window only advances the offsets
 	// past records that belong to other databases.
@@ -46,7 +49,7 @@ type lane struct {
 	unnoted     []likes.UserID      // users whose cached sets lack a note, and must be evicted
 	unannounced []localcache.Change // counts that were published since the last announcement
 	readers     sync.WaitGroup
-	windowBuffers
+	cacheBuffers
 }
 
 // partitionState is the state of one log partition that this process has leased.
@@ -76,15 +79,8 @@ type partitionState struct {
 	keys   []store.Key // counters that the current window may change, or that still need a cache update
 }
 
-// windowBuffers holds buffers that windows reuse.
-type windowBuffers struct {
-	ops, adds  []likes.Mutation
-	notFirst   map[likes.Edge]bool // edges in ops that are not first likes
-	unread     []int               // indexes in ops for lane.correctUnread to check, ascending
-	tallied    map[store.Key]int   // maps each counter in the adds slice to a partition with one of its events
-	folder     fold.Folder
-	tally      fold.Tally
-	advances   []store.Advance
+// cacheBuffers holds buffers that updates of the cache reuse.
+type cacheBuffers struct {
 	cells      []store.CacheKey
 	values     []store.CacheValue
 	errs       []error
@@ -94,13 +90,12 @@ type windowBuffers struct {
 
 func newLane(p *applier) *lane {
 	return &lane{
-		applier:       p,
-		ready:         make(chan struct{}, 1),
-		most:          min(smallWindow, p.cfg.MaxEvents),
-		of:            make([]*partitionState, p.parts),
-		wait:          newPause(),
-		leftWait:      newPause(),
-		windowBuffers: windowBuffers{tallied: map[store.Key]int{}, notFirst: map[likes.Edge]bool{}},
+		applier:  p,
+		ready:    make(chan struct{}, 1),
+		most:     min(smallWindow, p.cfg.MaxEvents),
+		of:       make([]*partitionState, p.parts),
+		wait:     newPause(),
+		leftWait: newPause(),
 	}
 }
 
@@ -129,7 +124,7 @@ func (l *lane) run(ctx context.Context) {
 		}
 		l.recover(ctx)
 		l.publishPending(ctx)
-		applied := l.window(ctx)
+		applied := l.round(ctx)
 		l.continueRuns(ctx)
 		l.heartbeatOf(ctx)
 		if applied {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/base/batch"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/likes"
@@ -27,6 +28,9 @@ type Store interface {
 type Database struct {
 	Store
 	Breaker breaker.Breaker
+	// Width decides how many windows an aggregator applies at once, and ReadWidth how many lanes read before an append. If
+	// one is nil, its limit is used.
+	Width, ReadWidth batch.Width
 	// EdgeStore is nil at tier 3, where the database has the edges.
 	EdgeStore EdgeStore
 	// Slots stores the database's slot map. It is nil if slots never move.

@@ -20,15 +20,16 @@ type unpublished struct {
 	state *partitionState
 }
 
-// publish writes a window's changed counts to the cache. Until that succeeds, the counters stay marked as unpublished,
-// both in memory and in the database.
-func (l *lane) publish(ctx context.Context, done store.Committed) {
+// publish writes a window's changed counts to the cache, and reports whether that succeeded. Until it does, the counters
+// stay marked as unpublished, both in memory and in the database.
+func (l *lane) publish(ctx context.Context, w *window) bool {
+	done := w.done
 	l.cells, l.values, l.owners = l.cells[:0], l.values[:0], l.owners[:0]
 	for _, c := range done.Changed {
 		k, stripe := c.Whole()
 		s := l.of[l.layout.At(k.Item, c.Stripe)]
 		if k.Counter.IsTally() {
-			s = l.of[l.tallied[k]]
+			s = l.of[w.tallied[k]]
 		}
 		s.left[k] = false
 		if l.layout.Stripes == 0 {
@@ -40,10 +41,7 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 		}
 		l.add(unpublished{k, s}, c.Key, v)
 	}
-	if !l.offer(ctx) {
-		l.retryLater()
-		l.outdate(ctx)
-	}
+	return l.offer(ctx)
 }
 
 // retryLater schedules [lane.publishPending], unless it is scheduled.
@@ -197,7 +195,7 @@ func (l *lane) outdate(ctx context.Context) {
 	if raiseEpoch == nil {
 		raiseEpoch = func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, full.partition, full.next-1) }
 	}
-	if err := l.commit(ctx, raiseEpoch); err != nil {
+	if err := l.transact(ctx, raiseEpoch); err != nil {
 		return // it is retried after the next window
 	}
 	for _, s := range l.leased {

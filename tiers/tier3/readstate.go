@@ -74,13 +74,15 @@ func (c *call) skipErasedReplays(out []likes.Result) {
 // own, so that a first like does not wait for a repeat.
 func (s *Service) readFor(ctx context.Context, c *call, screen bool, wanted func(*operation) bool) {
 	c.edges, c.lanes = c.edges[:0], c.lanes[:0]
+	c.widths = s.readWidths(c.widths[:0])
 	for i := range c.ops {
 		if o := &c.ops[i]; wanted(o) {
 			e := o.Edge
 			if o.Op == likes.Add { // a view or share has no edge
 				e.User = 0
 			}
-			lane := s.databaseOf(e.Item)*s.readLanes + s.group(e.Item)%s.readLanes
+			database := s.databaseOf(e.Item)
+			lane := database*s.readLanes + s.group(e.Item)%c.widths[database]
 			if screen {
 				lane += len(s.Databases) * s.readLanes
 			}
@@ -109,6 +111,18 @@ func (s *Service) readFor(ctx context.Context, c *call, screen bool, wanted func
 			answers = answers[1:]
 		}
 	}
+}
+
+// readWidths appends the number of read lanes that each database has in use. A read needs no flush, so half of the width is enough.
+func (s *Service) readWidths(to []int) []int {
+	for i := range s.Databases {
+		lanes := s.readLanes
+		if width := s.Databases[i].ReadWidth; width != nil {
+			lanes = min(lanes, (width.Lanes()+1)/2)
+		}
+		to = append(to, lanes)
+	}
+	return to
 }
 
 // within returns a context with the given timeout, capped at half of the time that ctx has left. The other half remains
@@ -179,11 +193,15 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 	}
 
 	var err error
+	began := time.Now()
 	if screen {
 		m.screened = size(m.screened, n)
 		err = s.screen(ctx, database, edges, m.parts, m.screened)
 	} else {
 		err = s.edgesAt(ctx, database, edges, m.parts, m.at)
+	}
+	if width := s.Databases[database].ReadWidth; width != nil && err == nil {
+		width.Observe(time.Since(began))
 	}
 	recents.Wait()
 

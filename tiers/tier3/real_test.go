@@ -26,10 +26,15 @@ func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *tier3.
 		SpreadEvents: func() bool { return k.N == 0 || k.Seed%2 == 0 },
 	}
 	for _, db := range k.dbs {
-		b.Databases = append(b.Databases, k.cluster(db))
+		of := k.cluster(db)
+		of.ReadWidth = k.Width(4)
+		b.Databases = append(b.Databases, of)
 	}
 	small := batch.Config{Lanes: 1, MaxBatch: 64, MaxQueue: 1024, FlushTimeout: 5 * time.Second}
 	cfg := tier3.Config{Read: small, Append: small, LocalCounters: 1000, LocalBytes: 1 << 20}
+	if !k.On("burst") { // its judge expects likes in the lane of the crowd's read
+		cfg.Read.Lanes = 2
+	}
 	omit := k.broken.omit()
 	omit.Demand = k.sets
 	s, err := tier3.StartWithout(b, tier3.Own{Spool: sp}, tier3Contract, cfg, omit)

@@ -20,9 +20,9 @@ func TestAWindowWithRepeatsReportsTheBreakersRefusal(t *testing.T) {
 	for database.Up() {
 		require.Error(t, database.Do(t.Context(), down))
 	}
-	l := &lane{applier: &applier{}}
-	l.breaker = database
-	l.ops = []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}}}
-	l.unread = []int{0}
-	require.True(t, breaker.Refused(l.correctUnread(t.Context(), nil)))
+	w := &window{applier: &applier{}}
+	w.breaker = database
+	w.ops = []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}}}
+	w.unread = []int{0}
+	require.True(t, breaker.Refused(w.correctUnread(t.Context())))
 }

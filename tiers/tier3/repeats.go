@@ -26,19 +26,19 @@ func (o *operation) mayRepeat() bool {
 //
 // The result depends on the order in which records arrive, so only the region that accepted an operation decides. It
 // appends the corrected operation to the log with a higher clock, and every other reader applies that as usual.
-func (l *lane) correctUnread(ctx context.Context, writes []store.Write) error {
-	if len(l.unread) == 0 {
+func (w *window) correctUnread(ctx context.Context) error {
+	if len(w.unread) == 0 {
 		return nil
 	}
 
-	// The read uses the connection that is reserved for this lane. In a burst, it would otherwise take one from the feeds.
+	// The read uses the connection that is reserved for this window. In a burst, it would otherwise take one from the feeds.
 	ctx, cancel := context.WithTimeout(store.Passing(ctx), commitTimeout)
 	defer cancel()
 	stored := map[likes.Edge]likes.Register{}
-	unread := tables.Map(l.unread, func(i int) likes.Edge { return l.ops[i].Edge })
-	times, err := fold.RepeatTimes(l.ops, unread, func(edges []likes.Edge, out []store.EdgeAt) error {
-		err := l.breaker.Do(ctx, func(ctx context.Context) error {
-			return l.db.EdgesAt(ctx, l.topic, edges, tables.Map(edges, l.layout.Partition), out)
+	unread := tables.Map(w.unread, func(i int) likes.Edge { return w.ops[i].Edge })
+	times, err := fold.RepeatTimes(w.ops, unread, func(edges []likes.Edge, out []store.EdgeAt) error {
+		err := w.breaker.Do(ctx, func(ctx context.Context) error {
+			return w.db.EdgesAt(ctx, w.topic, edges, tables.Map(edges, w.layout.Partition), out)
 		})
 		for i, e := range edges {
 			stored[e] = out[i].Register
@@ -50,8 +50,8 @@ func (l *lane) correctUnread(ctx context.Context, writes []store.Write) error {
 	}
 
 	if err == nil {
-		corrected := correctWrites(writes, l.overtake(stored), times)
-		err = logrecord.AppendTo(ctx, l.backs.Log, l.layout, corrected, nil)
+		corrected := correctWrites(w.Writes, w.overtake(stored), times)
+		err = logrecord.AppendTo(ctx, w.backs.Log, w.layout, corrected, nil)
 	}
 	if err != nil { // hide the error's kind: no record is at fault, and the window is not applied
 		return likes.Errorf(likes.ErrUnavailable, "check the operations that were accepted without a read: %s", err.Error())
@@ -63,16 +63,16 @@ func (l *lane) correctUnread(ctx context.Context, writes []store.Write) error {
 // lose to a timestamp in the future gets the next higher clock. The result has the states that such operations leave.
 //
 // A timestamp in the past stands, because it may belong to a later click that reached the log first.
-func (l *lane) overtake(edges map[likes.Edge]likes.Register) map[likes.Edge]likes.Register {
-	future := likes.ClockAt(l.backs.Clock.Time().Add(standard().maxCommitWait), 0)
+func (w *window) overtake(edges map[likes.Edge]likes.Register) map[likes.Edge]likes.Register {
+	future := likes.ClockAt(w.backs.Clock.Time().Add(standard().maxCommitWait), 0)
 	overtaken := map[likes.Edge]likes.Register{}
-	for i, m := range l.ops {
+	for i, m := range w.ops {
 		before, ok := edges[m.Edge]
 		if !ok {
 			continue
 		}
 
-		_, isUnread := slices.BinarySearch(l.unread, i)
+		_, isUnread := slices.BinarySearch(w.unread, i)
 		overtakes := isUnread && before.Clock > max(future, m.Fixed) && before.Clock < likes.MaxClock
 		if overtakes {
 			m.Fixed = before.Clock + 1 // less than a microsecond, so that the user's next write still wins

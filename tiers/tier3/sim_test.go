@@ -159,7 +159,7 @@ func (k *instance) quit(ctx context.Context) {
 func (r *run) hire(t *testing.T, n int) {
 	r.lives++
 	k := r.node("worker", n, r.lives)
-	cfg := tier3.AggregatorConfig{Member: k.Name, LeaseTTL: life, Lanes: 1 + int(r.Seed%2), MaxEvents: 1 + r.rng.IntN(8), Remembered: time.Hour}
+	cfg := tier3.AggregatorConfig{Member: k.Name, LeaseTTL: life, Lanes: []int{1, 8}[r.Seed%2], MaxEvents: 1 + r.rng.IntN(8), Remembered: time.Hour}
 	if r.On("burst") {
 		cfg.MaxEvents = 4096
 	}
@@ -177,6 +177,7 @@ func start(t *testing.T, k *node, cfg tier3.AggregatorConfig, hooks tier3.Aggreg
 	for _, db := range k.dbs {
 		of := k.cluster(db)
 		of.OutdateCache = ledger{k, db}.outdateCache
+		of.Width = k.Width(cfg.Lanes)
 		if k.maps != nil {
 			of.Slots = k.maps[db.n]
 		}

@@ -77,7 +77,7 @@ func BenchmarkWindow(b *testing.B) {
 						}
 					}
 				}
-				if !l.window(b.Context()) {
+				if !l.round(b.Context()) {
 					b.Fatal("no window")
 				}
 			}

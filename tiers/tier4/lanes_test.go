@@ -2,12 +2,14 @@ package tier4_test
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -15,49 +17,51 @@ import (
 	"likectl/tiers"
 )
 
-// heldWindows keeps the windows that change a count waiting until released is closed.
-type heldWindows struct {
+// slowWindows delays the windows that change a count, and notes when the given number of them are in flight.
+type slowWindows struct {
 	*postgres.Store
-	waiting  *atomic.Int64
-	released chan struct{}
+	want     int64
+	inFlight atomic.Int64
+	reached  atomic.Bool
 }
 
-func (h heldWindows) CommitCounts(ctx context.Context, w store.CountWindow) (store.Committed, error) {
+func (s *slowWindows) CommitCounts(ctx context.Context, w store.CountWindow) (store.Committed, error) {
 	if len(w.Deltas) > 0 {
-		h.waiting.Add(1)
-		<-h.released
+		if s.inFlight.Add(1) == s.want {
+			s.reached.Store(true)
+		}
+		_ = retry.Sleep(ctx, 200*time.Millisecond)
+		s.inFlight.Add(-1)
 	}
-	return h.Store.CommitCounts(ctx, w)
+	return s.Store.CommitCounts(ctx, w)
 }
 
-func TestAViralItemUsesEveryLane(t *testing.T) {
+func TestAViralItemUsesEveryLaneOfASlowDatabase(t *testing.T) {
 	t.Parallel()
-	const lanes, users = 4, 200
+	const lanes = 4
 	cfg, ctx := configWith(t, 1), t.Context()
 	cfg.Kafka.Partitions = config.Default().Kafka.Partitions
 	cfg.Kafka.Stripes = config.Default().Kafka.Stripes
 	cfg.Aggregate.Lanes = lanes
-	held := heldWindows{waiting: new(atomic.Int64), released: make(chan struct{})}
+	slow := &slowWindows{want: lanes}
 	p := start(t, cfg, tiers.Options{Serve: true}, func(s *tiers.Stores) {
-		held.Store = s.Databases[0].(*postgres.Store) //nolint:forcetypeassert // as opened
-		s.Databases[0] = held
+		slow.Store = s.Databases[0].(*postgres.Store) //nolint:forcetypeassert // as opened
+		s.Databases[0] = slow
 	})
 	require.NoError(t, settled(ctx, p))
 
-	all := make([]likes.Mutation, users)
-	for user := range all {
-		all[user] = op(likes.Set, 1+user, 1)
-	}
-	err := p.apply(ctx, all...)
-	if err == nil {
-		err = until(ctx, func() error {
-			if n := held.waiting.Load(); n != lanes {
-				return fmt.Errorf("%d windows are in flight", n)
-			}
+	users := 0
+	require.NoError(t, until(ctx, func() error {
+		if slow.reached.Load() {
 			return nil
-		})
-	}
-	close(held.released)
-	require.NoError(t, err)
-	require.Equal(t, []int64{users}, p.counts(t, 1))
+		}
+		next := make([]likes.Mutation, 50)
+		for i := range next {
+			users++
+			next[i] = op(likes.Set, users, 1)
+		}
+		require.NoError(t, p.apply(ctx, next...))
+		return errors.New("some lanes are idle")
+	}))
+	require.Equal(t, []int64{int64(users)}, p.counts(t, 1))
 }

@@ -8,6 +8,7 @@ import (
 	"likectl/cmd/internal/service"
 	"likectl/pkg/api/telemetry"
 	"likectl/pkg/api/tracing"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/base/breaker"
 	"likectl/pkg/serving/hot"
 	"likectl/pkg/serving/writepath"
@@ -19,7 +20,7 @@ import (
 // openHooks sets the callbacks through which the tier reports to the metrics and to the tracker of hot items.
 func (s *Server) openHooks() (err error) {
 	m, hooks := s.metrics, &s.host.Hooks
-	if s.hot, err = hot.New(s.cfg.Write.Lanes); err != nil {
+	if s.hot, err = hot.New(batch.FewestLanes); err != nil {
 		return err
 	}
 	m.Gauge("likectl_hot_items", "Items with more writes per second than hot.threshold, over the last 10 seconds.", func() float64 {
@@ -92,12 +93,8 @@ func gauges(m *telemetry.Metrics, tier func() *service.Assembly) {
 	m.Gauge("likectl_log_applied_age_seconds", "How far the slowest database is behind the log, according to the aggregators' heartbeats.", func() float64 {
 		return appliedAge(tier()).Seconds()
 	})
-	m.Gauge("likectl_lanes", "Lanes for likes in each database: write.lanes, or from tier 3 on aggregate.lanes.", func() float64 {
-		cfg := &tier().Config
-		if cfg.Needs().Log {
-			return float64(cfg.Aggregate.Lanes)
-		}
-		return float64(cfg.Write.Lanes)
+	m.Gauge("likectl_lanes", "Lanes that likes may use now, in the database with the most.", func() float64 {
+		return float64(tier().Tier.Lanes())
 	})
 
 	// Redis and Postgres.

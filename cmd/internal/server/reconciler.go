@@ -1,6 +1,7 @@
 package server
 
 import (
+	"likectl/pkg/base/batch"
 	"likectl/pkg/config"
 	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/store"
@@ -9,7 +10,7 @@ import (
 // trackRecent starts to track recently written counters, if the instance has the reconciler role.
 func (s *Server) trackRecent() (err error) {
 	if s.cfg.Has(config.RoleReconciler) {
-		s.recent, err = reconcile.NewRecent(s.cfg.Write.Lanes, s.cfg.Reconcile.Sample, s.cfg.Reconcile.BigFrom)
+		s.recent, err = reconcile.NewRecent(min(batch.FewestLanes, s.cfg.Reconcile.Sample), s.cfg.Reconcile.Sample, s.cfg.Reconcile.BigFrom)
 		s.host.Hooks.Wrote = func(lane int, writes []store.Write, written []store.Written) {
 			s.hot.Wrote(lane, writes, written)
 			s.recent.Wrote(lane, writes, written)

@@ -75,7 +75,7 @@ func (s *Server) openListeners(ctx context.Context) error {
 	if err != nil || !cfg.Has(config.RoleAPI) {
 		return err
 	}
-	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(s.host.Serving().API.Waiting()) })
+	metrics.Gauge("likectl_waiting_requests", "Reads and writes that wait for their turn.", func() float64 { return float64(s.host.Serving().API.Waiting()) })
 	metrics.Gauge("likectl_live_streams", "Open streams of live counts.", func() float64 { n, _ := s.host.Serving().API.Watching(); return float64(n) })
 	metrics.Gauge("likectl_live_items", "Items that streams of live counts watch.", func() float64 { _, n := s.host.Serving().API.Watching(); return float64(n) })
 	s.apiServer, err = httpserver.NewServer(&s.host, s.httpLimits(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // requests must outlive the startup context; Shutdown ends them
@@ -189,6 +189,9 @@ func (s *Server) Serve(ctx context.Context) error {
 	// The caller's context has ended, so shutdown needs a new one.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.Stop)
 	defer cancel()
+	if api := s.host.Serving().API; api != nil { // the queue drains for half of the time, and then every write gets an answer
+		defer time.AfterFunc(s.cfg.Stop/2, api.RefuseWaiting).Stop()
+	}
 	err = errors.Join(err, s.Close(ctx))
 	waiting, unread := s.assembly().Spooled(ctx)
 	switch {

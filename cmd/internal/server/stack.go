@@ -140,6 +140,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 
 		// HTTP.
 		Limits:   s.requestLimits(),
+		Reads:    &s.Assembly.Tier.Reads,
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
 		Gzip:     s.cfg.HTTP.Gzip,
 		BasePath: s.cfg.HTTP.BasePath,
@@ -156,11 +157,13 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 func (s *stack) requestLimits() httpapi.Limits {
 	c := s.cfg.HTTP
 	return httpapi.Limits{
-		MaxBody:        c.MaxBody,
-		RequestTimeout: c.RequestTimeout,
-		MinVersionWait: c.MinVersionWait,
-		MaxInFlight:    c.MaxInFlight,
-		MaxWait:        c.MaxWait,
+		MaxBody:          c.MaxBody,
+		RequestTimeout:   c.RequestTimeout,
+		MinVersionWait:   c.MinVersionWait,
+		MaxInFlight:      c.MaxInFlight,
+		MaxWait:          c.MaxWait,
+		MaxWriteWait:     c.MaxWriteWait,
+		MaxWaitingWrites: c.MaxConnections / 2, // the other connections are for reads
 	}
 }
 

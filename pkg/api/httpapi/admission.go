@@ -1,103 +1,123 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
-	"sync/atomic"
+	"encoding/json"
+	"fmt"
 	"time"
 
 	"likectl/pkg/base/admission"
 	"likectl/pkg/likes"
 )
 
-var errReadsFirst = likes.Errorf(likes.ErrOverloaded, "a burst of writes is slowing the reads")
-
-// burstMemory is how long writes give way to slow reads after they have held most places. It is limited, so that an overload
-// of reads alone does not shut the writes out.
-const burstMemory = 10 * time.Second
-
-// effect says whether a route changes anything. The method does not, since reads of many items use POST.
+// effect says what a route does. The method does not, since reads of many items use POST.
 type effect int
 
 const (
 	readOnly effect = iota
+	// polling is a read that may be idle for long.
+	polling
+	// clicking sets or clears one reaction of one user.
+	clicking
+	// counting adds views or shares, which count even if their page has gone.
+	counting
+	// mutating is any other write.
 	mutating
 )
 
-// gates limit the requests in flight. Writes pass a narrower gate first, so that a burst of them leaves places for reads.
-type gates struct {
-	all, writes *admission.Gate
-	places      int64
-	// logged means that writes go to a log. Refusing them would not free the database's disk for the reads.
-	logged bool
+func (e effect) writes() bool { return e >= clicking }
 
-	// reading and writing count the admitted requests.
-	reading, writing atomic.Int64
-	// lastBurst is when writes last held most places. It may be nil.
-	lastBurst atomic.Pointer[time.Time]
+const (
+	// narrowPlaces is how many writes run while reads pile up. More would fill the statements that they share with feeds.
+	narrowPlaces = 32
+	// waitingBytes is roughly the memory of a waiting request without its body: a goroutine and a connection's buffers.
+	waitingBytes = 32 << 10
+)
+
+// newWriteQueue returns the queue of the writes. Those that go to a log take longer, and need no disk of the database.
+// So they get more places, and keep them.
+func newWriteQueue(limits Limits, ack likes.Ack, reads *admission.Reads) *admission.Queue {
+	places := func() int {
+		switch {
+		case ack == likes.AckLogged:
+			return max(limits.MaxInFlight*3/4, 1)
+		case reads.PileUp():
+			return min(max(limits.MaxInFlight/4, 1), narrowPlaces)
+		default:
+			return max(limits.MaxInFlight/4, 1)
+		}
+	}
+	return admission.NewQueue(admission.QueueConfig{
+		Places:      places,
+		MaxWait:     limits.MaxWriteWait,
+		MaxBytes:    limits.MaxWaitingWrites * waitingBytes,
+		StallAfter:  limits.RequestTimeout,
+		StalledWait: limits.MaxWait,
+	})
 }
 
-func newGates(limits Limits, ack likes.Ack) (*gates, error) {
-	all, err := admission.New(limits.MaxInFlight, limits.MaxWait)
-	if err != nil {
-		return nil, err
-	}
-	writes, err := admission.New(max(1, limits.MaxInFlight*3/4), limits.MaxWait)
-	if err != nil {
-		return nil, err
-	}
-	return &gates{all: all, writes: writes, places: int64(limits.MaxInFlight), logged: ack == likes.AckLogged}, nil
-}
-
-// enter waits until a request is admitted.
-func (g *gates) enter(ctx context.Context, rt *route) error {
-	if rt.effect == mutating {
-		return g.enterWrite(ctx)
-	}
-	if err := g.all.Enter(ctx); err != nil {
+// admitRead serves a read once it has a place.
+func (a *API) admitRead(ctx context.Context, c *call, rt *route) error {
+	if err := a.reads.Enter(ctx); err != nil {
 		return err
 	}
-	g.reading.Add(1)
-	return nil
+	defer a.reads.Leave()
+
+	if rt.effect != polling {
+		began := a.cfg.Reads.Begin(time.Now())
+		defer a.cfg.Reads.End(began)
+	}
+	return a.handle(ctx, c, rt)
 }
 
-// enterWrite admits a write through both gates, unless it must give way to reads. It waits at most as long for both as a
-// read does for one.
-func (g *gates) enterWrite(ctx context.Context) error {
-	arrived := time.Now()
-	if err := g.writes.EnterSince(ctx, arrived); err != nil {
-		return err
+// admitWrite serves a write in its turn.
+func (a *API) admitWrite(ctx context.Context, c *call, rt *route) (err error) {
+	var turn *admission.Turn
+	waits := !a.writes.TryEnter()
+	if waits {
+		turn, err = a.writes.Enter(ctx, c.waitingWrite(rt))
+		if err != nil {
+			return err
+		}
 	}
-	if !g.logged && g.burstSlowsReads() {
-		g.writes.Leave()
-		return errReadsFirst
-	}
-	if err := g.all.EnterSince(ctx, arrived); err != nil {
-		g.writes.Leave()
-		return err
-	}
+	defer func() { a.writes.Leave(turn, err == nil) }()
 
-	if g.writing.Add(1) > g.places/2 {
-		g.lastBurst.Store(new(time.Now()))
+	if waits { // the store may have changed meanwhile
+		if err := a.checkCatalog(ctx); err != nil {
+			return err
+		}
 	}
-	return nil
+	return a.handle(ctx, c, rt)
 }
 
-// burstSlowsReads reports whether reads pile up in a burst of writes. Reserved places do not protect them then: even a few
-// writes keep all lanes busy, and so compete with the reads for the disk.
-func (g *gates) burstSlowsReads() bool {
-	const fewReads = 16
-	burst := g.lastBurst.Load()
-	return burst != nil && time.Since(*burst) < burstMemory && g.reading.Load() > max(g.places/8, fewReads)
-}
-
-func (g *gates) leave(rt *route) {
-	g.all.Leave()
-	if rt.effect == mutating {
-		g.writing.Add(-1)
-		g.writes.Leave()
-	} else {
-		g.reading.Add(-1)
+func (c *call) waitingWrite(rt *route) admission.Write {
+	w := admission.Write{Bytes: waitingBytes + cap(c.in)}
+	if rt.effect != counting {
+		w.Client = c.sender()
 	}
+	if rt.effect == clicking {
+		w.Subject = c.clickSubject()
+	}
+	return w
 }
 
-func (g *gates) waiting() int { return g.all.Waiting() + g.writes.Waiting() }
+// clickSubject names the user and the item of a click, so that two clicks on one button keep their order.
+func (c *call) clickSubject() string {
+	var click struct {
+		User json.RawMessage `json:"user_id"`
+		Type json.RawMessage `json:"item_type"`
+		Item json.RawMessage `json:"item_id"`
+	}
+	if json.Unmarshal(c.in, &click) != nil {
+		return "" // the route refuses it
+	}
+	id := func(raw []byte) []byte { return bytes.Trim(raw, `"`) }
+	return fmt.Sprintf("%d %s %s %s %s", c.caller.User, c.caller.Name, id(click.User), click.Type, id(click.Item))
+}
+
+// RefuseWaiting answers the waiting writes with 503, and lets no further one wait. It is for a server that stops.
+func (a *API) RefuseWaiting() { a.writes.Close() }
+
+// Waiting returns the number of requests queued for admission.
+func (a *API) Waiting() int { return a.reads.Waiting() + a.writes.Waiting() }

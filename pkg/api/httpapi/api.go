@@ -19,6 +19,7 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/api/widget"
+	"likectl/pkg/base/admission"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/page"
@@ -49,16 +50,22 @@ type Limits struct {
 	// MinVersionWait is how long a read waits for the writes named in Like-Min-Version to become visible. It must not
 	// exceed RequestTimeout.
 	MinVersionWait time.Duration
-	// MaxInFlight limits concurrent service calls. Writes get three quarters of them. Further authorized requests wait for
-	// up to MaxWait, and are then rejected.
+	// MaxInFlight limits concurrent reads, and sets the number of concurrent writes. Further reads wait for up to MaxWait.
 	MaxInFlight int
 	MaxWait     time.Duration
+	// MaxWriteWait limits a write's wait for its turn, and MaxWaitingWrites the number that wait. A large body counts as
+	// several writes.
+	MaxWriteWait     time.Duration
+	MaxWaitingWrites int
 }
 
 // DefaultLimits returns the default limits. The body limit of 1 MiB is several times the size of the largest batch,
 // which has 1000 operations of about 150 bytes each.
 func DefaultLimits() Limits {
-	return Limits{MaxBody: 1 << 20, RequestTimeout: 5 * time.Second, MinVersionWait: 200 * time.Millisecond, MaxInFlight: 1024, MaxWait: time.Second}
+	return Limits{
+		MaxBody: 1 << 20, RequestTimeout: 5 * time.Second, MinVersionWait: 200 * time.Millisecond,
+		MaxInFlight: 1024, MaxWait: time.Second, MaxWriteWait: 20 * time.Second, MaxWaitingWrites: 8192,
+	}
 }
 
 // Config holds the API's dependencies and settings. Demo, Observer, Abuse and Tracer may be nil. Other dependencies are
@@ -109,7 +116,9 @@ type Config struct {
 	Demo   http.Handler
 	Health *Health
 	Limits Limits
-	Rates  Rates
+	// Reads is told of every read, so that the service's writes can give way too. It may be nil.
+	Reads *admission.Reads
+	Rates Rates
 	// Abuse rejects fake likes. DeviceHeader is the name of the header with the device id. OwnerOf looks up an item's
 	// owner. If OwnerOf is nil, the abuse rules treat all items as having no owner.
 	Abuse        *abuse.Guard
@@ -136,7 +145,8 @@ type API struct {
 	entry       http.Handler // the mux, wrapped for CORS if that is enabled
 	methods     []string     // all methods that routes use
 	ids         requestIDs
-	gates       *gates
+	reads       *admission.Gate
+	writes      *admission.Queue
 	calls       sync.Pool               // holds *call values
 	proxy       sync.Once               // warns once about an untrusted proxy
 	logThrottle [len(table)]logThrottle // a log throttle for each kind of error
@@ -175,6 +185,8 @@ func New(cfg Config) (*API, error) {
 		return nil, likes.Errorf(likes.ErrInvalid, "max body %d, want at least 1 byte", cfg.Limits.MaxBody)
 	case cfg.Limits.RequestTimeout <= 0:
 		return nil, likes.Errorf(likes.ErrInvalid, "request timeout %v, want more than 0", cfg.Limits.RequestTimeout)
+	case cfg.Limits.MaxWriteWait <= 0:
+		return nil, likes.Errorf(likes.ErrInvalid, "max write wait %v, want more than 0", cfg.Limits.MaxWriteWait)
 	case cfg.Limits.MinVersionWait <= 0 || cfg.Limits.MinVersionWait > cfg.Limits.RequestTimeout:
 		return nil, likes.Errorf(likes.ErrInvalid, "min version wait %v, want more than 0 and at most the request timeout %v",
 			cfg.Limits.MinVersionWait, cfg.Limits.RequestTimeout)
@@ -183,7 +195,7 @@ func New(cfg Config) (*API, error) {
 		return nil, fmt.Errorf("cors: %w", err)
 	}
 	contract := cfg.Service.Contract()
-	gates, err := newGates(cfg.Limits, contract.Ack)
+	reads, err := admission.New(cfg.Limits.MaxInFlight, cfg.Limits.MaxWait)
 	if err != nil {
 		return nil, fmt.Errorf("requests in flight: %w", err)
 	}
@@ -194,6 +206,9 @@ func New(cfg Config) (*API, error) {
 	if cfg.Writer == nil {
 		cfg.Writer = &writerules.Writer{Next: cfg.Service.Apply, Groups: counters(cfg.Counters).groups()}
 	}
+	if cfg.Reads == nil {
+		cfg.Reads = new(admission.Reads)
+	}
 	if cfg.Live == (Live{}) {
 		cfg.Live = DefaultLive()
 	}
@@ -203,19 +218,20 @@ func New(cfg Config) (*API, error) {
 	}
 	cfg.DeviceHeader = http.CanonicalHeaderKey(cfg.DeviceHeader)
 
-	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), ids: newRequestIDs(), gates: gates}
+	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), ids: newRequestIDs(), reads: reads}
+	a.writes = newWriteQueue(cfg.Limits, contract.Ack, cfg.Reads)
 	a.hub = newHub(a)
 	a.loader = page.New(page.Config{Service: cfg.Service, IDs: cfg.IDs, Guard: cfg.Guard, Records: cfg.Preload, Adjust: a.adjustCounts})
 	a.calls.New = func() any { return &call{api: a, json: new(decoder)} }
 
 	routes := []route{
-		{"POST", "/v1/like", mutating, caller, jsonBody, a.mutate(likeShape, likes.Likes, likes.Set)},
-		{"DELETE", "/v1/like", mutating, caller, bodyOrQuery, a.mutate(likeShape, likes.Likes, likes.Clear)},
-		{"POST", "/v1/save", mutating, caller, jsonBody, a.mutate(saveShape, likes.Saves, likes.Set)},
-		{"DELETE", "/v1/save", mutating, caller, bodyOrQuery, a.mutate(saveShape, likes.Saves, likes.Clear)},
-		{"POST", "/v1/view", mutating, anyone, beacon, a.tally(viewShape, likes.Views)},
-		{"POST", "/v1/views", mutating, anyone, beacon, a.views},
-		{"POST", "/v1/share", mutating, caller, jsonBody, a.tally(shareShape, likes.Shares)},
+		{"POST", "/v1/like", clicking, caller, jsonBody, a.mutate(likeShape, likes.Likes, likes.Set)},
+		{"DELETE", "/v1/like", clicking, caller, bodyOrQuery, a.mutate(likeShape, likes.Likes, likes.Clear)},
+		{"POST", "/v1/save", clicking, caller, jsonBody, a.mutate(saveShape, likes.Saves, likes.Set)},
+		{"DELETE", "/v1/save", clicking, caller, bodyOrQuery, a.mutate(saveShape, likes.Saves, likes.Clear)},
+		{"POST", "/v1/view", counting, anyone, beacon, a.tally(viewShape, likes.Views)},
+		{"POST", "/v1/views", counting, anyone, beacon, a.views},
+		{"POST", "/v1/share", counting, caller, jsonBody, a.tally(shareShape, likes.Shares)},
 		{"GET", "/v1/count", readOnly, anyone, noBody, a.count},
 		{"GET", "/v1/counts", readOnly, anyone, noBody, a.counts(false)},
 		{"POST", "/v1/counts", readOnly, anyone, jsonBody, a.counts(false)},
@@ -231,7 +247,7 @@ func New(cfg Config) (*API, error) {
 		{"GET", "/v1/followed_likers", readOnly, caller, noBody, a.followedLikers},
 		{"GET", "/v1/top", readOnly, anyone, noBody, a.top},
 		{"GET", "/v1/history", readOnly, anyone, noBody, a.history},
-		{"GET", "/v1/changes", readOnly, service, noBody, a.changes},
+		{"GET", "/v1/changes", polling, service, noBody, a.changes},
 		{"POST", "/v1/likes:batch", mutating, service, jsonBody, a.batch},
 		{"GET", "/openapi.json", readOnly, public, noBody, a.serveDocument(doc, jsonType)},
 		{"GET", "/like-button.js", readOnly, public, noBody, a.serveDocument(documentOf(widget.Script), scriptType)},
@@ -324,9 +340,6 @@ func (a *API) Refuse(w http.ResponseWriter, r *http.Request, status int) {
 	a.serve(w, r, "other", refuse(err))
 }
 
-// Waiting returns the number of requests queued for admission.
-func (a *API) Waiting() int { return a.gates.waiting() }
-
 // ServeHTTP answers a request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.entry.ServeHTTP(w, r) }
 
@@ -387,20 +400,29 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	if refused != nil {
 		return refused
 	}
-	if a.cfg.CheckCatalog != nil {
-		if err := a.cfg.CheckCatalog(ctx); err != nil {
-			return err
-		}
+	if err := a.checkCatalog(ctx); err != nil {
+		return err
 	}
 	if rt.input != noBody {
 		if err := c.readInput(rt.input); err != nil {
 			return err
 		}
 	}
-	if err := a.gates.enter(ctx, rt); err != nil {
-		return err
+	if rt.effect.writes() {
+		return a.admitWrite(ctx, c, rt)
 	}
-	defer a.gates.leave(rt)
+	return a.admitRead(ctx, c, rt)
+}
+
+func (a *API) checkCatalog(ctx context.Context) error {
+	if a.cfg.CheckCatalog == nil {
+		return nil
+	}
+	return a.cfg.CheckCatalog(ctx)
+}
+
+// handle calls the handler of an admitted request.
+func (a *API) handle(ctx context.Context, c *call, rt *route) error {
 	// This timeout covers only the service call. ReadTimeout covers receiving the body.
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.Limits.RequestTimeout)
 	defer cancel()

@@ -625,7 +625,7 @@ func TestAPI_RequestIDs(t *testing.T) {
 
 func TestNew_RefusesLimitsThatAreNone(t *testing.T) {
 	f := newFixture(t)
-	for _, limits := range []Limits{{MaxBody: 0, RequestTimeout: 1}, {MaxBody: 1, RequestTimeout: 0}, {MaxBody: -1, RequestTimeout: 1}} {
+	for _, limits := range []Limits{{MaxBody: 0, RequestTimeout: 1}, {MaxBody: 1, RequestTimeout: 0}, {MaxBody: -1, RequestTimeout: 1}, {MaxBody: 1, RequestTimeout: 1}} {
 		cfg := f.api.cfg
 		cfg.Limits = limits
 		_, err := New(cfg)

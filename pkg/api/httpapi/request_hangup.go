@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/base/admission"
 )
 
-// sender is the client of a like or an unlike.
+// sender is the client of a write.
 type sender struct {
 	conn *httpserver.Conn
 	// patience is how long after its arrival the write may still be ordered.
@@ -40,15 +40,23 @@ func (c *call) failedByHangUp(err error) bool {
 	return !open
 }
 
-// watchClient returns a context with which the service drops the request's writes once its client has gone. Under
-// net/http it returns ctx unchanged, because a disconnect cancels that context.
-func (c *call) watchClient(ctx context.Context) context.Context {
+// sender returns the request's client. Under net/http it returns nil, because a disconnect cancels the request's context.
+func (c *call) sender() admission.Client {
 	peer := httpserver.ConnOf(c.w)
 	if peer == nil {
-		return ctx
+		return nil
 	}
 
 	// A request queues, runs, and may get the same time again to defer its writes.
 	limits := &c.api.cfg.Limits
-	return admission.WithClient(ctx, &sender{conn: peer, patience: limits.MaxWait + 2*limits.RequestTimeout})
+	return &sender{conn: peer, patience: limits.MaxWriteWait + 2*limits.RequestTimeout}
+}
+
+// watchClient returns a context with which the service drops the request's writes once its client has gone.
+func (c *call) watchClient(ctx context.Context) context.Context {
+	client := c.sender()
+	if client == nil {
+		return ctx
+	}
+	return admission.WithClient(ctx, client)
 }

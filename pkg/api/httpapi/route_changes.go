@@ -95,7 +95,7 @@ func (a *API) changesReader(ctx context.Context, q *query, limit int) (func(curs
 func (a *API) idle(ctx context.Context) bool {
 	for range 10 {
 		draining := a.cfg.Draining != nil && a.cfg.Draining()
-		if draining || a.gates.all.Waiting() > 0 {
+		if draining || a.reads.Waiting() > 0 {
 			return false
 		}
 		if err := retry.Sleep(ctx, 10*time.Millisecond); err != nil {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -101,6 +102,20 @@ func TestALongPollEndsBeforeTheTimeoutAndForAMigration(t *testing.T) {
 		require.Equal(t, 4*time.Second, took("cursor=end&wait=60"))
 		draining = true
 		require.Zero(t, took("cursor=end&wait=60"))
+	})
+}
+
+func TestLongPollsDoNotMakeWritesGiveWay(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		var polls sync.WaitGroup
+		for range 200 {
+			polls.Go(func() { f.do(f.request("GET", "/v1/changes?cursor=end&wait=4", "", f.token(backend, auth.Service))) })
+			time.Sleep(5 * time.Millisecond)
+		}
+		require.False(t, f.api.cfg.Reads.PileUp())
+		require.Equal(t, 200, f.do(f.request("POST", "/v1/like", goodLike, f.token(1, auth.User))).status)
+		polls.Wait()
 	})
 }
 

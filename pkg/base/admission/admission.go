@@ -6,9 +6,9 @@
 // cannot send another request on the same connection. With a wait of one second, each connection causes at most one
 // rejection per second.
 //
-// The queue is normally FIFO. It becomes LIFO while its oldest request has waited for more than half of the
-// maximum wait (adaptive LIFO; Maurer, Fail at Scale, ACM Queue 13.8, 2015). Under overload, FIFO would
-// make every request slow. LIFO serves most of them promptly, and the rest would have been late anyway.
+// Writes wait in a [Queue], and reads at a [Gate], whose queue is normally FIFO. It becomes LIFO while its oldest
+// request has waited for more than half of the maximum wait (adaptive LIFO; Maurer, Fail at Scale, ACM Queue 13.8, 2015).
+// Under overload, FIFO would make every request slow. LIFO serves most of them promptly, and the rest would have been late anyway.
 package admission
 
 import (
@@ -50,10 +50,7 @@ func New(limit int, maxWait time.Duration) (*Gate, error) {
 
 // Enter waits until the request is admitted. It returns ErrOverloaded if the wait times out or the context ends. If
 // Enter succeeds, the caller must call Leave when the request is done.
-func (g *Gate) Enter(ctx context.Context) error { return g.EnterSince(ctx, time.Now()) }
-
-// EnterSince is like [Gate.Enter] for a request that has been waiting since an earlier time, for example at another gate.
-func (g *Gate) EnterSince(ctx context.Context, since time.Time) error {
+func (g *Gate) Enter(ctx context.Context) error {
 	g.mu.Lock()
 	if g.in < g.limit {
 		g.in++
@@ -61,9 +58,9 @@ func (g *Gate) EnterSince(ctx context.Context, since time.Time) error {
 		return nil
 	}
 	admitted := make(chan struct{})
-	place := g.queue.PushBack(&waiter{since: since, admitted: admitted})
+	place := g.queue.PushBack(&waiter{since: time.Now(), admitted: admitted})
 	g.mu.Unlock()
-	timeout := time.NewTimer(g.maxWait - time.Since(since))
+	timeout := time.NewTimer(g.maxWait)
 	defer timeout.Stop()
 	select {
 	case <-admitted:

@@ -37,9 +37,8 @@ func TrustedProxies() []string {
 // Writes returns the settings for batching writes.
 func Writes() writepath.Config {
 	return writepath.Config{
-		// Two lanes allow two concurrent transactions. One can execute while the other waits for its disk flush, and
-		// the database can merge their flushes. More lanes would only make each batch smaller.
-		Issue:  batch.Config{Lanes: 2, MaxBatch: 512, MaxQueue: 8192, FlushTimeout: 5 * time.Second},
+		// Sixteen lanes keep a fast cloud volume busy. A store in memory uses two of them.
+		Issue:  batch.Config{Lanes: 16, MaxBatch: 512, MaxQueue: 8192, FlushTimeout: 5 * time.Second},
 		Replay: batch.Config{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, FlushTimeout: 30 * time.Second},
 		// A client waits for a view to be stored, just as for a like, so the timeout equals that of Issue. One lane
 		// is enough, because views are written in larger batches.

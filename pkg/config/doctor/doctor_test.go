@@ -209,8 +209,6 @@ func TestPostgres(t *testing.T) {
 	}, all)
 
 	require.Equal(t, Fail, states(t, Run(t.Context(), cfg, 500))["postgres connections"])
-	cfg.Postgres.MaxConns = 3
-	require.Equal(t, Warn, states(t, Run(t.Context(), cfg, 1))["postgres.max_conns"])
 	cfg.Postgres.DSN = config.Secret(server.Database(t))
 	require.Equal(t, Fail, states(t, Run(t.Context(), cfg, 1))["postgres schema"], "no tables")
 	cfg.Postgres.DSN = "postgres://u:hunter2@127.0.0.1:1/x"

@@ -253,7 +253,7 @@ func (r *Report) offset(ctx context.Context, cfg config.Config, i *postgres.Insp
 
 func (r *Report) connections(cfg config.Config, instances int, found *postgres.Inspection) {
 	const check = "postgres connections"
-	need, left := cfg.Postgres.MaxConns*instances, found.Connections-found.Others
+	need, left := min(cfg.Postgres.MaxConns, postgres.BasicConns)*instances, found.Connections-found.Others
 	text := fmt.Sprintf("%d needed by %d instances, %d available, %d of them used by others", need, instances, found.Connections, found.Others)
 	const do = "lower postgres.max_conns, raise max_connections, or use a pooler such as PgBouncer"
 	switch {
@@ -261,15 +261,11 @@ func (r *Report) connections(cfg config.Config, instances int, found *postgres.I
 		r.ok(check, fmt.Sprintf("%d needed by %d instances, through a pooler", need, instances),
 			"any pool mode works; statements are planned each time, so a direct connection costs the server less")
 	case need > found.Connections:
-		r.bad(Fail, check, text, "connections run out: likes are refused under load, none is lost", do)
+		r.bad(Fail, check, text, "connections run out: requests wait under load, and an instance that gets none fails", do)
 	case need > left:
-		r.bad(Warn, check, text, "connections run out while other clients keep theirs: likes are refused under load, none is lost", do)
+		r.bad(Warn, check, text, "connections run out while other clients keep theirs: requests wait under load, and an instance that gets none fails", do)
 	default:
-		r.ok(check, text, "every instance can open all of postgres.max_conns")
-	}
-	if lanes := cfg.Write.Lanes + cfg.Replay.Lanes; cfg.Postgres.MaxConns <= lanes {
-		r.bad(Warn, "postgres.max_conns", fmt.Sprintf("%d, with %d write lanes", cfg.Postgres.MaxConns, lanes),
-			"reads wait while all lanes write", fmt.Sprintf("set it to %d or more", 2*lanes))
+		r.ok(check, text, "instances open more, up to postgres.max_conns, only while the server has room")
 	}
 }
 

@@ -27,7 +27,7 @@ type recentLane struct {
 }
 
 // NewRecent returns a tracker for the most recently written counters, up to the given size. Counters with at least
-// bigFrom likes are also tracked separately. All arguments must be positive.
+// bigFrom likes are also tracked separately. Further lanes share the given ones. All arguments must be positive.
 func NewRecent(lanes, size, bigFrom int) (*Recent, error) {
 	if lanes < 1 || size < lanes || bigFrom < 1 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%d counters of %d lanes, big ones from %d likes: want 1 or more of each, and a counter a lane", size, lanes, bigFrom)
@@ -42,7 +42,7 @@ func NewRecent(lanes, size, bigFrom int) (*Recent, error) {
 // Wrote remembers the counters that a batch has written. The writes must be in key order, and written[i] is the
 // result of writes[i].
 func (r *Recent) Wrote(lane int, writes []store.Write, written []store.Written) {
-	l := &r.lanes[lane]
+	l := &r.lanes[lane%len(r.lanes)]
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var last store.Key

@@ -11,6 +11,8 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/api/httpapi"
 	"likectl/pkg/api/versiontoken"
+	"likectl/pkg/base/admission"
+	"likectl/pkg/base/batch"
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/base/clock"
 	"likectl/pkg/base/lifecycle"
@@ -43,6 +45,7 @@ type wiring struct {
 	types   map[string]likes.ItemType
 	http    httpapi.Config
 	eraser  changes.Eraser
+	reads   admission.Reads
 }
 
 func (w *wiring) startTier(ctx context.Context) error {
@@ -62,6 +65,9 @@ func (w *wiring) startTier(ctx context.Context) error {
 	c := defaults.Writes()
 	c.Retention = cmp.Or(w.profile.Policy.EventRetention, c.Retention)
 	c.Spread, c.Issue.Lead, c.Tally.Lead = !embedded, !embedded, !embedded
+	c.Issue.Lanes = min(c.Issue.Lanes, max(w.Lanes, batch.FewestLanes))
+	c.Width = batch.NewTimedWidth(c.Issue.Lanes, writepath.LaneTime, w.reads.PileUp)
+	w.http.Reads = &w.reads
 	hooks := writepath.Hooks{Forgot: writepath.LogForgetting(ctx, w.log, nil)}
 	tier, err := tier1.Start(w.Store, clk, tier1.Contract(embedded), c, hooks) //nolint:contextcheck // batches outlive ctx; Close stops them
 	if err != nil {

@@ -67,7 +67,8 @@ type Tracker struct {
 
 var _ Rates = (*Tracker)(nil)
 
-// New returns a tracker for the given number of write lanes, or ErrInvalid if that number is below 1.
+// New returns a tracker for the given number of write lanes, or ErrInvalid if that number is below 1. Further lanes share
+// their sketches.
 // The upper bound on a counter's rate is guaranteed only if all its writes come through the same lane.
 func New(lanes int) (*Tracker, error) {
 	if lanes < 1 {
@@ -97,7 +98,7 @@ type timeSlice struct {
 // applied. It also skips unlikes that removed nothing, since every vote sends one to
 // each other counter of its group. Writes to the same counter must be adjacent.
 func (t *Tracker) Wrote(lane int, writes []store.Write, written []store.Written) {
-	l := &t.lanes[lane]
+	l := &t.lanes[lane%len(t.lanes)]
 	number := int64(time.Since(t.began) / slice)
 	l.mu.Lock()
 	defer l.mu.Unlock()

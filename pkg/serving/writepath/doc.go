@@ -8,7 +8,8 @@
 // likes.Register), and a bulk import must not delay users.
 //
 // Each batcher has several write queues, called lanes. All operations on an item normally use the same lane. If an
-// item overloads its lane, its edges are spread over all lanes, and each edge still uses a single lane.
+// item overloads its lane, its edges are spread over all lanes, and each edge still uses a single lane. The number of
+// lanes for new operations follows the time that their transactions take; see [batch.TimedWidth].
 //
 // Batches go to a [Store], which is the database or a tier's wrapper around it.
 package writepath

@@ -32,7 +32,7 @@ func likesOf(item likes.ItemID, n int) (ms []likes.Mutation) {
 func TestItemThatFillsItsLaneGoesToAllLanes(t *testing.T) {
 	t.Parallel()
 	const n, hot, largest = 3, 7, 16
-	l := newLanes(n, largest, true)
+	l := newLanes(n, batch.FixedWidth(n), largest, true)
 	home := shard.Lane(likes.Item{Type: 1, ID: hot}, n)
 	used := func() map[int]bool {
 		wide, all := l.snapshot(nil), make(map[int]bool)
@@ -62,7 +62,7 @@ func TestItemThatFillsItsLaneGoesToAllLanes(t *testing.T) {
 	l.wrote(home, likesOf(hot, largest/8-1))
 	require.Len(t, used(), 1, "hardly anybody likes it any more")
 
-	l = newLanes(n, largest, false)
+	l = newLanes(n, batch.FixedWidth(n), largest, false)
 	l.wrote(home, likesOf(hot, largest))
 	require.Len(t, used(), 1, "the store runs one transaction at a time")
 }

@@ -20,6 +20,8 @@ type Config struct {
 	Issue  batch.Config
 	Replay batch.Config
 	Tally  batch.Config
+	// Width decides how many of Issue's lanes are in use. If it is nil, all are.
+	Width batch.Width
 	// Retention is how long event ids are kept for deduplication. It must be positive. It must also exceed the
 	// longest time by which a retry, the spool or mirroring can delay a duplicate.
 	Retention time.Duration
@@ -27,6 +29,9 @@ type Config struct {
 	// transactions concurrently.
 	Spread bool
 }
+
+// LaneTime is the time of a transaction for which a [batch.TimedWidth] should add a lane.
+const LaneTime = 5 * time.Millisecond
 
 // The kinds of transactions.
 const (
@@ -79,11 +84,15 @@ func Start(db Store, clk *clock.Clock, cfg Config, hooks Hooks) (*Path, error) {
 	if cfg.Retention <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "retention is %v, want more than 0", cfg.Retention)
 	}
+	if cfg.Width == nil {
+		cfg.Width = batch.FixedWidth(cfg.Issue.Lanes)
+	}
+
 	p := &Path{
 		store: db, clock: clk, hooks: hooks,
 		issueFolders: make([]fold.Folder, cfg.Issue.Lanes), replayFolders: make([]fold.Folder, cfg.Replay.Lanes),
 		tallyFolders: make([]fold.Tally, cfg.Tally.Lanes),
-		issueLanes:   newLanes(cfg.Issue.Lanes, cfg.Issue.MaxBatch, cfg.Spread),
+		issueLanes:   newLanes(cfg.Issue.Lanes, cfg.Width, cfg.Issue.MaxBatch, cfg.Spread),
 	}
 	p.scratch.New = func() any { return new(scratch) }
 
@@ -127,7 +136,7 @@ type scratch struct {
 	ops     []likes.Mutation
 	at      []int // for each element of ops, its index in the argument of Apply
 	lanes   []int
-	wide    []*likes.Item // items that are spread over all lanes
+	spread  []*likes.Item // see lanes.snapshot
 	answers []batch.Answer[likes.Result]
 }
 
@@ -141,7 +150,7 @@ func (p *Path) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 		return out
 	}
 	sc := p.scratch.Get().(*scratch) //nolint:forcetypeassert // the pool holds nothing else
-	sc.wide = p.issueLanes.snapshot(sc.wide[:0])
+	sc.spread = p.issueLanes.snapshot(sc.spread[:0])
 	for from := 0; from < len(ms); {
 		from = p.applyRun(ctx, sc, ms, from, out)
 	}
@@ -173,7 +182,7 @@ func (p *Path) applyRun(ctx context.Context, sc *scratch, ms []likes.Mutation, f
 		sc.at = append(sc.at, end)
 		e := &ms[end].Edge
 		if kind == Write {
-			sc.lanes = append(sc.lanes, p.issueLanes.of(e, sc.wide))
+			sc.lanes = append(sc.lanes, p.issueLanes.of(e, sc.spread))
 		} else {
 			sc.lanes = append(sc.lanes, shard.Lane(e.Item, lanes))
 		}
@@ -212,9 +221,12 @@ func (p *Path) issue(ctx context.Context, lane int, ms []likes.Mutation, out []l
 	p.issueLanes.wrote(lane, ms)
 	writes := f.Issue(ms, p.clock.Now)
 	written := f.Written()
+	began := time.Now()
 	if err := p.commit(ctx, store.Commit{Writes: writes}, written, len(ms)); err != nil {
 		return err
 	}
+	p.issueLanes.width.Observe(time.Since(began))
+
 	var hold time.Duration
 	for i := range written {
 		hold = max(hold, written[i].Hold)

@@ -78,6 +78,8 @@ const (
 	// several hosts, the shorter hostTimeout applies, so that a dead host does
 	// not delay the rest.
 	connectTimeout, hostTimeout = 5 * time.Second, time.Second
+	// maxIdleTime is how long the pool keeps a connection that it does not need.
+	maxIdleTime = 30 * time.Second
 	// driverConnectTimeout is pgx's default.
 	driverConnectTimeout = 2 * time.Minute
 )
@@ -114,6 +116,10 @@ func poolConfig(c Config) (*pgxpool.Config, error) {
 	p.PingTimeout = c.clientTimeout()
 	if p.MaxConnLifetimeJitter == 0 { // connections that were opened together must not expire together
 		p.MaxConnLifetimeJitter = p.MaxConnLifetime / 4
+	}
+	if !strings.Contains(c.DSN, "pool_max_conn_idle_time") {
+		p.MaxConnIdleTime = maxIdleTime
+		p.HealthCheckPeriod = min(p.HealthCheckPeriod, maxIdleTime/2)
 	}
 	if params := p.ConnConfig.RuntimeParams; params["application_name"] == "" && c.Writer != "" {
 		params["application_name"] = "likectl tier " + c.Writer

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -17,7 +16,7 @@ import (
 type pool struct {
 	driver *pgxpool.Pool
 	borrow func(context.Context, *pgx.Conn) error // prepares a connection; nil if the pool is the store's own
-	failed atomic.Pointer[failedAttempt]
+	growth
 }
 
 // use runs f on a connection from the pool. It resets the pool if an external pooler, such as PgBouncer, has switched
@@ -27,7 +26,7 @@ func (p *pool) use(ctx context.Context, f func(session) error) (err error) {
 	if err != nil {
 		return &unsentError{err}
 	}
-	defer func() { afterStatement(err, conn.Release) }()
+	defer func() { afterStatement(err, func() { p.release(conn) }) }()
 	if p.borrow != nil {
 		if err := p.borrow(ctx, conn.Conn()); err != nil {
 			return &unsentError{err}

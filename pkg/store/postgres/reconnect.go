@@ -4,11 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
-
-	"github.com/jackc/pgx/v5/pgxpool"
-
-	"likectl/pkg/base/retry"
 )
 
 // This file lets a slow server recover. The driver closes a connection whose caller stops waiting. Its replacement is a
@@ -109,55 +104,5 @@ func (b *rowBuffer) keep(value []byte) []byte {
 func (b *rowBuffer) each(row func([][]byte)) {
 	for values := range slices.Chunk(b.values, max(b.columns, 1)) {
 		row(values)
-	}
-}
-
-// failedAttempt is a pool's last failure to connect.
-type failedAttempt struct {
-	began time.Time
-	err   error
-}
-
-// hiddenDeadline ends with its context. The driver would apply that context's deadline to its ping of an idle connection.
-type hiddenDeadline struct{ context.Context }
-
-func (hiddenDeadline) Deadline() (time.Time, bool) { return time.Time{}, false }
-
-func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
-	if err := p.slowStart(ctx); err != nil {
-		return nil, err
-	}
-	began := time.Now()
-	conn, err := p.driver.Acquire(hiddenDeadline{ctx}) //nolint:contextcheck // it wraps the given context
-	if err != nil && ctx.Err() == nil {
-		p.failed.Store(&failedAttempt{began, err})
-	}
-	return conn, err
-}
-
-// slowStart delays the caller while connections are being opened. Otherwise every caller would open its own after an
-// outage, and on a slow server all would time out. A second attempt may begin after a moment, because the first may hang.
-// While the server is down, those who wait share the error of the next attempt.
-func (p *pool) slowStart(ctx context.Context) error {
-	const pause, moment = 2 * time.Millisecond, 200 * time.Millisecond
-	arrived := time.Now()
-	for allowed := int32(1); ; {
-		state := p.driver.Stat()
-		if state.IdleConns() > 0 {
-			return nil
-		}
-		last := p.failed.Load()
-		if last != nil && last.began.After(arrived) && state.AcquiredConns() == 0 {
-			return last.err
-		}
-		if state.ConstructingConns() < allowed {
-			return nil
-		}
-		if err := retry.Sleep(ctx, pause); err != nil {
-			return err
-		}
-		if time.Since(arrived) >= moment {
-			allowed = 2
-		}
 	}
 }

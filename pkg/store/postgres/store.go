@@ -118,25 +118,26 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	if c.Readmit != nil {
 		s.recheck = func(ctx context.Context, server net.Addr) error { return recheckWith(ctx, c, server) }
 	}
-	inBackground := replica && c.Late // no replica may delay or prevent a start
-	if inBackground {
-		config.MinConns = config.MaxConns // it gets all reads at once when its primary fails
+	connectsLater := replica && c.Late // no replica may delay or prevent a start
+	if connectsLater {
+		config.MinConns = min(config.MaxConns, BasicConns) // it gets all reads at once when its primary fails
 	}
 	var checkErr error
-	if !inBackground {
+	if !connectsLater {
 		checkErr = s.runChecks(ctx)
 	}
 	if checkErr != nil && (!c.Late || !errors.Is(checkErr, likes.ErrUnavailable)) {
 		return nil, fmt.Errorf("open %s: %w", s.place, checkErr)
 	}
 
+	s.pool.released = make(chan struct{})
 	s.setPoolHooks(config, c.StatementTimeout, renewCredentials)
 	s.pool.driver, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", s.place, err)
 	}
 
-	if inBackground {
+	if connectsLater {
 		return s, nil
 	}
 	if checkErr != nil {
@@ -153,6 +154,9 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 // setPoolHooks sets the functions with which the pool dials, validates, prepares and closes its connections.
 func (s *Store) setPoolHooks(config *pgxpool.Config, statementTimeout time.Duration, renewCredentials func(*pgconn.Config)) {
 	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
+		if err := s.pool.beforeConnect(ctx); err != nil {
+			return err
+		}
 		if err := s.ready(ctx); err != nil {
 			return err
 		}
@@ -176,6 +180,9 @@ func (s *Store) setPoolHooks(config *pgxpool.Config, statementTimeout time.Durat
 
 	setup := sessionSQL(statementTimeout) + s.path.column(false) + s.writerColumn(false)
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		if err := s.withSetupTimeout(ctx, func(ctx context.Context) error { return s.pool.leaveRoom(ctx, conn) }); err != nil {
+			return err
+		}
 		if err := s.readmit(ctx, sessionOf(conn)); err != nil {
 			return err
 		}

@@ -63,6 +63,7 @@ type Shared interface {
 	store.Preloader
 
 	JournalPolls() *journal.History
+	LacksConnections() bool
 	Standing(ctx context.Context) (postgres.Standing, error)
 	OldestSnapshot(ctx context.Context) (time.Duration, error)
 	OutdateCache(ctx context.Context) error

@@ -205,7 +205,7 @@ test("a paused server drops a write that is too old, although its connection is 
   const brief = {
     LIKECTL_HTTP_REQUEST_TIMEOUT: "1s",
     LIKECTL_HTTP_MIN_VERSION_WAIT: "1s",
-    LIKECTL_HTTP_MAX_WAIT: "10ms",
+    LIKECTL_HTTP_MAX_WRITE_WAIT: "10ms",
   };
   const server = await serve([], brief);
   const likes = new Likes({ url: server.url, secret: readFileSync(`${server.data}/secret`) });

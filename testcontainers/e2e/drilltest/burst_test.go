@@ -3,7 +3,6 @@ package drilltest_test
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -41,6 +40,16 @@ func TestBurstsOnAnOldStore(t *testing.T) {
 	}
 }
 
+func TestBurstsBehindAPooler(t *testing.T) {
+	longtest.Only(t, "bursts")
+	const sessions = 20 // PgBouncer's default, which is fewer than two instances may open
+	postgres := containers.StartPostgresOnModelDisk(t, burstBuffers, "max_wal_size=4GB", "checkpoint_timeout=15min")
+	s := newAgedService(t, postgres, 1, 1, oldstore.Lengths(burstUsers), burstItems)
+	query(t, s.dsn, "checkpoint")
+	s.config["postgres"] = keys{"dsn": containers.StartPgBouncer(t, postgres.Addr(), sessions).Through(t, s.dsn)}
+	s.endureBursts(t, postgres.Disk, burstRate, 10)
+}
+
 // Tier 4 has a lower rate and a small store, because Cassandra needs most of a core.
 func TestBurstsAtTier4(t *testing.T) {
 	longtest.Only(t, "bursts")
@@ -51,7 +60,7 @@ func TestBurstsAtTier4(t *testing.T) {
 	s.endureBursts(t, postgres.Disk, burstRate/3, 20)
 }
 
-// endureBursts sends a burst for each factor, repeats the last one on a single item, and recounts.
+// endureBursts sends two instances a burst for each factor, repeats the last one on a single item, and recounts.
 func (s *service) endureBursts(t *testing.T, disk *containers.ModelDisk, rate int, factors ...int) {
 	t.Helper()
 	s.config["counters"] = keys{
@@ -111,7 +120,7 @@ func (s *service) endureBurst(t *testing.T, disk *containers.ModelDisk, rate int
 	o := s.endure(t, rate, event, burstIsAbsorbed)
 	o.logBurst(t, span{b.began, b.began.Add(burstLength)})
 	for _, v := range b.voters {
-		if s.tier >= 3 && !v.acknowledged() {
+		if !v.acknowledged() {
 			t.Errorf("a vote fails: %s then %s", v.votes[0].text, v.votes[1].text)
 			break
 		}
@@ -119,20 +128,16 @@ func (s *service) endureBurst(t *testing.T, disk *containers.ModelDisk, rate int
 	return b.voters
 }
 
-// burstIsAbsorbed promises every feed. From tier 3 on it promises every click too, and below that a time for the retry.
-func burstIsAbsorbed(o *oracle, during *outage, found *findings) {
+// burstIsAbsorbed promises every feed and every click.
+func burstIsAbsorbed(_ *oracle, during *outage, found *findings) {
 	for _, f := range during.allFeeds {
 		if f.outcome() == failed || f.outcome() == partial {
 			found.addFeed("a feed fails", f, f.items[0], "")
 		}
 	}
 	for _, c := range during.allClicks {
-		switch {
-		case c.outcome() != failed:
-		case o.tier >= 3:
+		if c.outcome() == failed {
 			found.addClick("a click fails", c)
-		case c.status != http.StatusServiceUnavailable || !c.hasRetryAfter:
-			found.addClick("a refused click has no Retry-After", c)
 		}
 	}
 }

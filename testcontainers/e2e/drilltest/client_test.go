@@ -28,7 +28,6 @@ type response struct {
 	// status is 0 if no JSON arrived.
 	status           int
 	stale, versioned bool
-	hasRetryAfter    bool
 	text             string
 
 	Error       string
@@ -63,7 +62,6 @@ func (r *response) receive(ctx context.Context, method, url, token, body string)
 	r.status = got.Status
 	r.stale = got.Stale()
 	r.versioned = got.Version() != ""
-	r.hasRetryAfter = got.Header.Get("Retry-After") != ""
 	r.text = got.Body
 	if method == http.MethodPut {
 		return nil // an item's member "counts" has another type

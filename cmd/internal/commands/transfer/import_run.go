@@ -34,7 +34,7 @@ func tuneForImport(c *config.Config) (lanes int) {
 		return 0
 	case c.Postgres.DSN == "": // no other process can use the embedded store, so long transactions delay nobody
 		c.Replay.MaxBatch *= 8
-	case c.Postgres.MaxConns > c.Write.Lanes+c.Tally.Lanes+2*c.Replay.Lanes:
+	case c.Postgres.MaxConns > c.Writers()+c.Replay.Lanes:
 		c.Replay.Lanes *= 2 // do not enlarge the batches: a server's writes may be waiting for the same counters
 	}
 	return max(8, 2*c.Replay.MaxBatch/likes.MaxApply)

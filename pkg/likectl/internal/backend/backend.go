@@ -51,6 +51,8 @@ type Backend struct {
 	Registry store.MigrationRegistry
 	// Schema holds the tables on Postgres.
 	Schema string
+	// Lanes is how many transactions of likes the caller's pool can spare. It is 0 for SQLite.
+	Lanes int
 }
 
 // Opener opens a database, and pushes everything that has to be closed.
