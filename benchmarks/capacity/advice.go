@@ -1,7 +1,6 @@
 package capacity
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -17,11 +16,6 @@ type Advice struct {
 }
 
 const (
-	// advisedLanes is the number of lanes to recommend. It keeps a fast cloud volume busy, and more lanes cost CPU time,
-	// because their batches are smaller.
-	advisedLanes = 16
-	// busyLanes is the fraction of the time for which the lanes must be busy to count as the limit.
-	busyLanes = 0.7
 	// quickCommit is the P99 of commits, in milliseconds, below which they cannot explain slow writes.
 	quickCommit = maxWriteP99 / 4
 	// viralShare is the fraction of all likes that one item must get to count as viral.
@@ -34,7 +28,7 @@ type cure struct {
 	tier int
 }
 
-// Advise decides what the observed instance needs: nothing, a setting, more databases, or another tier. Its tier must be
+// Advise decides what the observed instance needs: nothing, more machines, or another tier. Its tier must be
 // 1 to 5. The server argument holds the flags that the suggested commands need to reach the instance.
 func Advise(o *Observation, server string) Advice {
 	s := &o.Now
@@ -91,19 +85,11 @@ func (d diagnosis) viral() bool {
 	return d.Now.HotItems > 0 && (d.Hottest == nil || *d.Hottest >= viralShare*d.Now.Likes)
 }
 
-// lanes returns the instance's number of lanes, or the default if its release does not report it.
-func (d diagnosis) lanes() float64 { return cmp.Or(d.Now.Lanes, defaultLanes) }
-
-// lanesCouldHelp reports whether there is room for more lanes. They do not help a database that has no CPU time for them.
-func (d diagnosis) lanesCouldHelp() bool { return d.lanes() < advisedLanes && !d.databaseIsBusy() }
-
 // cureForOneDatabase chooses the cure at tiers 1 and 2, which have the same write capacity.
 func (d diagnosis) cureForOneDatabase() cure {
 	s := &d.Now
 	readsAreTheLoad := s.Tier == 1 && d.databaseIsBusy() && s.Reads > s.Writes
 	quickCommits := s.CommitLatency.P99 != nil && *s.CommitLatency.P99 < quickCommit
-	lanesAreBusy := s.Transactions >= busyLanes*d.lanes()
-	writesWait := d.reachedOnly(slowWrites, slowHotWrites, failedCommits, longQueue)
 
 	switch {
 	case readsAreTheLoad && d.reachedOnly(databaseCPU, slowWrites):
@@ -112,10 +98,6 @@ func (d diagnosis) cureForOneDatabase() cure {
 	case quickCommits && d.reachedOnly(slowWrites, slowHotWrites):
 		return cure{text: "A trigger is reached, but commits are quick, so the writes wait elsewhere. If this instance's CPU is busy, " +
 			"add instances. Otherwise run this command again with --database-cpu, and run `likectl doctor`."}
-	case writesWait && lanesAreBusy && d.lanesCouldHelp() && !d.viral():
-		return cure{text: fmt.Sprintf("A trigger is reached, and likes wait for a free lane. Stay at tier %d: %s. "+
-			"That helps unless the database's disk or CPU is saturated already. Then you need a larger machine, or tier 3 with several databases.",
-			s.Tier, laneSettings(s.Tier, advisedLanes))}
 	default:
 		return cure{"A trigger is reached: move to tier 3. It acknowledges likes from Kafka. " +
 			"To count more of them, add databases afterwards: docs/scaling.md#add-a-database. " +
@@ -131,11 +113,10 @@ func (d diagnosis) cureForLog() cure {
 	manyItemsLag := d.reachedOnly(lateCounts, lateHotCounts) && (s.Tier > 3 || !d.viral())
 
 	switch {
-	case manyItemsLag && d.lanesCouldHelp():
-		return cure{text: checkAggregators + fmt.Sprintf("Then %s. If the backends' disks or CPUs are saturated already, "+
-			"add machines instead: docs/scaling.md#add-a-database.", laneSettings(s.Tier, advisedLanes))}
 	case manyItemsLag && s.Tier == 3:
 		return cure{text: checkAggregators + "Then add databases: docs/scaling.md#add-a-database. `likectl bench plan` says how many."}
+	case manyItemsLag:
+		return cure{text: checkAggregators + "Then add machines: `likectl bench plan` says how many."}
 	case s.Tier == 3:
 		return cure{"A trigger is reached: move to tier 4. It spreads a hot item over several partitions and rows.", 4}
 	default:

@@ -14,7 +14,7 @@ func observed(tier int, changes ...func(*Observation)) *Observation {
 	view := metricsclient.View{Seconds: 10, Likes: 1000, Writes: 1000, Reads: 5000}
 	view.WriteLatency.P99 = new(100.0)
 	view.CommitLatency.P99 = new(50.0)
-	o := &Observation{Instances: 1, Now: metricsclient.Signals{Tier: tier, View: view, Lanes: defaultLanes, Transactions: 0.5}}
+	o := &Observation{Instances: 1, Now: metricsclient.Signals{Tier: tier, View: view}}
 	for _, change := range changes {
 		change(o)
 	}
@@ -24,13 +24,10 @@ func observed(tier int, changes ...func(*Observation)) *Observation {
 
 func TestAdvice(t *testing.T) {
 	slow := func(o *Observation) { *o.Now.WriteLatency.P99 = 101 }
-	fullLanes := func(o *Observation) { o.Now.Transactions = o.Now.Lanes }
-	manyLanes := func(o *Observation) { o.Now.Lanes = advisedLanes }
 	busyCPU := func(o *Observation) { o.DatabaseCPU = new(71.0) }
 	viral := func(o *Observation) { o.Now.HotItems, o.Hottest = 1, new(900.0) }
 	popular := func(o *Observation) { o.Now.HotItems, o.Hottest = 1, new(100.0) }
 	lag := func(o *Observation) { o.Now.LagSeconds = 5 }
-	const lanes, bothLanes = "set write.lanes to 16, and postgres.max_conns to 32", "write.lanes and aggregate.lanes to 16"
 
 	for name, c := range map[string]struct {
 		*Observation
@@ -48,24 +45,21 @@ func TestAdvice(t *testing.T) {
 		"reads use the CPU": {observed(1, busyCPU), databaseCPU, "takes reads off", "init --tier 2"},
 		"likes use the CPU": {observed(1, busyCPU, func(o *Observation) { o.Now.Reads = 0 }), databaseCPU, "add databases", "init --tier 3"},
 
-		"slow disk":             {observed(1, slow, fullLanes), slowWrites, lanes, ""},
-		"slow disk at tier 2":   {observed(2, slow, fullLanes, popular), slowHotWrites + ";" + slowWrites, lanes, ""},
-		"slow disk, many lanes": {observed(1, slow, manyLanes, fullLanes), slowWrites, "add databases", "init --tier 3"},
-		"slow disk, no CPU":     {observed(2, slow, fullLanes, busyCPU), slowWrites, "add databases", "init --tier 3"},
-		"slow flushes":          {observed(1, slow), slowWrites, "from Kafka", "init --tier 3"},
+		"slow disk":           {observed(1, slow), slowWrites, "from Kafka", "init --tier 3"},
+		"slow disk at tier 2": {observed(2, slow, popular), slowHotWrites + ";" + slowWrites, "add databases", "init --tier 3"},
+		"slow disk, no CPU":   {observed(2, slow, busyCPU), slowWrites, "add databases", "init --tier 3"},
 		"quick commits": {
-			observed(1, slow, fullLanes, func(o *Observation) { *o.Now.CommitLatency.P99 = 10 }), slowWrites, "add instances", "",
+			observed(1, slow, func(o *Observation) { *o.Now.CommitLatency.P99 = 10 }), slowWrites, "add instances", "",
 		},
 
 		"timeouts":    {observed(2, func(o *Observation) { o.Now.FailedCommits = 0.1 }), failedCommits, "tier 3", "init --tier 3"},
-		"queue":       {observed(2, fullLanes, func(o *Observation) { o.Now.Queued = 513 }), longQueue, lanes, ""},
+		"queue":       {observed(2, func(o *Observation) { o.Now.Queued, o.Now.Waiting = 256, 257 }), longQueue, "tier 3", "init --tier 3"},
 		"viral, fast": {observed(2, viral), "", "stay", ""},
-		"viral, slow": {observed(2, viral, slow, fullLanes), slowHotWrites + ";" + slowWrites, "tier 3", "init --tier 3"},
+		"viral, slow": {observed(2, viral, slow), slowHotWrites + ";" + slowWrites, "tier 3", "init --tier 3"},
 
-		"lag":                 {observed(3, lag), lateCounts, bothLanes, ""},
-		"lag in heartbeats":   {observed(3, func(o *Observation) { o.Now.AppliedAge = 2.1 }), lateCounts, bothLanes, ""},
-		"lag, many lanes":     {observed(3, lag, manyLanes), lateCounts, "add databases", ""},
-		"lag, a popular item": {observed(3, lag, popular), lateHotCounts + ";" + lateCounts, bothLanes, ""},
+		"lag":                 {observed(3, lag), lateCounts, "add databases", ""},
+		"lag in heartbeats":   {observed(3, func(o *Observation) { o.Now.AppliedAge = 2.1 }), lateCounts, "add databases", ""},
+		"lag, a popular item": {observed(3, lag, popular), lateHotCounts + ";" + lateCounts, "add databases", ""},
 		"lag, a viral item": {
 			observed(3, viral, func(o *Observation) { o.Now.Told = 2.1 }), lateHotCounts + ";" + lateCounts, "tier 4", "init --tier 4",
 		},
@@ -73,8 +67,7 @@ func TestAdvice(t *testing.T) {
 			observed(3, func(o *Observation) { o.Hottest, o.Instances = new(2000.0), 10 }), "likes of the busiest item", "tier 4", "schema up",
 		},
 
-		"lag at tier 4":             {observed(4, lag, viral), lateCounts, bothLanes, ""},
-		"lag at tier 4, many lanes": {observed(4, lag, manyLanes), lateCounts, "Add machines", ""},
+		"lag at tier 4": {observed(4, lag, viral), lateCounts, "add machines", ""},
 		"tier 4": {
 			observed(4, func(o *Observation) { o.Now.Likes = 2e7 }), "likes, against tier 4's rule of thumb", "no write capacity", "",
 		},

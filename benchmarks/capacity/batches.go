@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"time"
+
+	"likectl/pkg/base/batch"
 )
 
 // The cost of a request was measured at full load on one instance and one database, where many requests share a batch. Likes
@@ -62,7 +64,7 @@ func (p *Plan) statements(f fleet) (s statements) {
 	}
 	// A renewal saves a later feed the same rows, so only its statements count.
 	s.lookups += min(cold, f.instances*instanceRecords/renewalAge) / renewalBatch * databases(renewalBatch)
-	s.windows = windowStatements * (Batches(p.Load.records(), p.aggregatorLanes(f), windowTrip) - Batches(p.Load.records(), defaultLanes, windowTrip))
+	s.windows = windowStatements * (Batches(p.Load.records(), p.aggregatorLanes(f), windowTrip) - Batches(p.Load.records(), batch.FewestLanes, windowTrip))
 	return s
 }
 
@@ -106,7 +108,7 @@ func Predict(costs Table, tier int, l Load, latency time.Duration) (cpu float64)
 func (p *Plan) feedLanes(f fleet) float64 { return max(1, math.Floor(p.Machine.Cores/2/f.databases)) }
 
 func (p *Plan) aggregatorLanes(f fleet) float64 {
-	return min(defaultLanes*f.aggregators*f.databases, max(f.databases, float64(p.partitions(f))))
+	return min(batch.FewestLanes*f.aggregators*f.databases, max(f.databases, float64(p.partitions(f))))
 }
 
 func (p *Plan) fleet() fleet {

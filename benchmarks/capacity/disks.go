@@ -29,9 +29,6 @@ const (
 	checkpointSeconds = 15 * 60
 )
 
-// defaultLanes is the default of write.lanes and aggregate.lanes, and maxLanes their limit.
-const defaultLanes, maxLanes = 2, 64
-
 // pagesPerLike returns how many pages a like changes that no recent request has used. It changes a page of its item and
 // one of its user. The likes of a visit use the same page of the user if they are in one database.
 func pagesPerLike(databases float64) float64 {
@@ -112,25 +109,6 @@ func (p *Plan) lanesForDisks() float64 {
 	readsPerSecond := p.Load.Likes * pagesPerLike(f.databases) * db.uncached()
 	lanes := readsPerSecond * readLatency.Seconds() / headroom
 	return lanes / max(1, f.databases*writers)
-}
-
-// noteLanes adds a note to the plan if the default number of lanes would leave the disks idle.
-func (p *Plan) noteLanes() {
-	if p.Tier >= 4 {
-		return
-	}
-	lanes := min(powerOfTwo(p.lanesForDisks()), maxLanes)
-	p.note(lanes > defaultLanes, "The likes wait for disk reads: %s.", laneSettings(p.Tier, lanes))
-}
-
-// laneSettings says how to configure a number of lanes. For other writes and for reads, it adds one more connection
-// for each lane, and at least the six that the defaults leave.
-func laneSettings(tier, lanes int) string {
-	keys := "write.lanes"
-	if tier >= 3 {
-		keys += " and aggregate.lanes"
-	}
-	return fmt.Sprintf("set %s to %d, and postgres.max_conns to %d", keys, lanes, lanes+max(lanes, poolSize-defaultLanes))
 }
 
 // Disks describes the databases of tiers 1 to 3 for [PredictLikes].

@@ -1,7 +1,6 @@
 package capacity
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,13 +39,4 @@ func TestSlowDisksAddCassandraNodes(t *testing.T) {
 	load := Load{Likes: 50_000, Reads: 250_000, Edges: 5e10, History: DefaultHistory, Regions: 1}
 	fast, slow := Size(4, load, withDisk(100_000), nil), Size(4, load, withDisk(3000), nil)
 	require.Greater(t, slow.of(cassandra).Machines, fast.of(cassandra).Machines)
-}
-
-func TestAPlanNamesTheLanesThatItNeeds(t *testing.T) {
-	headlines := func(likes float64) string {
-		p := Size(1, Load{Likes: likes, Edges: 5e9, Regions: 1}, machine, nil)
-		return strings.Join(p.Notes[:p.Headlines], " ")
-	}
-	require.NotContains(t, headlines(1000), "lanes")
-	require.Contains(t, headlines(5000), "set write.lanes to 8, and postgres.max_conns to 16")
 }

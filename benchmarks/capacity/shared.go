@@ -15,8 +15,8 @@ type Ceiling struct {
 }
 
 const (
-	// poolSize is the default of postgres.max_conns. maxConnections is the practical limit of Postgres without a
-	// pooler.
+	// poolSize is how many connections a busy process needs: it opens more only while the server has some to spare.
+	// maxConnections is the practical limit of Postgres without a pooler.
 	poolSize, maxConnections = 8, 1000
 )
 
@@ -54,7 +54,6 @@ func (p *Plan) addHeadlines() {
 	p.note(small && p.otherServices > 0, "One machine can run each service.")
 	p.note(small && p.Tier == 1 && p.fitsSQLite(),
 		"SQLite is enough if you need no second instance: `likectl serve` needs nothing else installed.")
-	p.noteLanes()
 	p.noteEventIDs()
 	p.Headlines = len(p.Notes)
 }

@@ -79,7 +79,7 @@ func Triggers(o *Observation) []Trigger {
 	case 2:
 		add(failedCommits, &s.FailedCommits, 0, "/s", "")
 		add(slowHotWrites, only(hot && busy, s.WriteLatency.P99), maxWriteP99, "ms", notHot)
-		add(longQueue, held(func(s *metricsclient.Signals) float64 { return s.Queued }), 512, "", "")
+		add(longQueue, held(func(s *metricsclient.Signals) float64 { return s.Queued + s.Waiting }), 512, "", "")
 		add(slowWrites, only(busy, s.WriteLatency.P99), maxWriteP99, "ms", idle)
 	case 3:
 		var perMinute *float64

@@ -22,11 +22,8 @@ type Signals struct {
 	// RecountLeft is the number of log records still to recount. RecountIncomplete is true if the log lacks some.
 	RecountLeft       float64
 	RecountIncomplete bool
-	// Waiting is the number of requests that are queued because http.max_in_flight has been reached.
+	// Waiting is the number of requests that wait for their turn.
 	Waiting float64
-	// Lanes is the number of lanes for likes in each database, or 0 for a server that does not report it. Transactions is the
-	// mean number of those that were committing, up to tier 2.
-	Lanes, Transactions float64
 	// AppliedAge is how far the slowest database is behind the log, in seconds, according to the heartbeats.
 	AppliedAge float64
 	// ReplicaLag, ChangesLag and WebhookLag are in seconds.
@@ -41,8 +38,6 @@ func SignalsBetween(old, now *Reading) Signals {
 	all := func(labels) bool { return true }
 	period := max(now.at.Sub(old.at).Seconds(), 1e-6)
 	rate := func(name string, choose func(labels) bool) float64 { return now.increase(old, name, choose) / period }
-	write := func(l labels) bool { return l["kind"] == "write" }
-	committing := now.histogram(commits, write).since(old.histogram(commits, write))
 	counts := func(l labels) bool { return l["kind"] == "counters" }
 	like := func(l labels) bool { return l["operation"] == "like" }
 	_, embedded := now.byLabel(backendUp, "backend")["sqlite"]
@@ -61,8 +56,6 @@ func SignalsBetween(old, now *Reading) Signals {
 		RecountLeft:       now.total("likectl_recount_records", all),
 		RecountIncomplete: now.total("likectl_recount_incomplete", all) > 0,
 		Waiting:           now.total("likectl_waiting_requests", all),
-		Lanes:             now.total("likectl_lanes", all),
-		Transactions:      committing.sum / period,
 		AppliedAge:        now.total("likectl_log_applied_age_seconds", all),
 		ReplicaLag:        now.total("likectl_replica_lag_seconds", all),
 		ChangesLag:        now.total("likectl_changes_lag_seconds", all),

@@ -14,7 +14,6 @@ func TestSignalsOfThisProcess(t *testing.T) {
 	m := newMetrics(0)
 	m.Gauge("likectl_tier", "Tier.", func() float64 { return 5 })
 	m.Gauge("likectl_hot_items", "Hot items.", func() float64 { return 3 })
-	m.Gauge("likectl_lanes", "Lanes.", func() float64 { return 4 })
 	m.Gauge("likectl_log_applied_age_seconds", "Age.", func() float64 { return 9 })
 	m.Modes(func() breaker.Status {
 		return breaker.Status{Backends: []breaker.BackendStatus{{Name: "sqlite", Up: true}}}
@@ -29,8 +28,6 @@ func TestSignalsOfThisProcess(t *testing.T) {
 	like, unlike := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes}}, likes.Mutation{Op: likes.Clear, Edge: likes.Edge{Counter: likes.Likes}}
 	m.Answered([]likes.Mutation{like, like, unlike}, []likes.Result{{Outcome: likes.Changed}, {Outcome: likes.Unchanged}, {Outcome: likes.Unchanged}})
 	m.RateLimited("ip")
-	m.Flushed("write", 1, 3*time.Second, nil)
-	m.Flushed("add", 1, time.Second, nil)
 	regions := m.Regions()
 	regions.MirrorLag("eu", 4*time.Second)
 	regions.Diverged("eu", 7)
@@ -39,7 +36,7 @@ func TestSignalsOfThisProcess(t *testing.T) {
 
 	require.Equal(t, Signals{
 		View: Between(old, now), Tier: 5, Embedded: true, CacheReads: 20, CacheHits: 15, LikesOnly: 1, Repeats: 0.5, RateLimited: 0.5, HotItems: 3,
-		Lanes: 4, Transactions: 1.5, AppliedAge: 9,
-		MirrorLag: map[string]float64{"eu": 4}, Diverged: map[string]float64{"eu": 7},
+		AppliedAge: 9,
+		MirrorLag:  map[string]float64{"eu": 4}, Diverged: map[string]float64{"eu": 7},
 	}, SignalsBetween(old, now))
 }
