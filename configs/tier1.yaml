@@ -206,7 +206,7 @@ http:
   max_in_flight: 1024
   max_wait: 1s
   # How long a write waits for its turn in a burst. Give clients and proxies 15 s more.
-  max_write_wait: 20s
+  max_write_wait: 30s
   # How long a read waits for the version in Like-Min-Version before it returns 503; at
   # most request_timeout. Tier 1 never has to wait.
   min_version_wait: 200ms

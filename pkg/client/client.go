@@ -34,9 +34,9 @@ type Config struct {
 	WriteWait time.Duration
 }
 
-// Default returns a configuration for a service token, with 64 connections and a timeout of 10 s, or 35 s for a write.
+// Default returns a configuration for a service token, with 64 connections and a timeout of 10 s, or 45 s for a write.
 func Default(baseURL string, token func(context.Context) (string, error)) Config {
-	return Config{URL: baseURL, Token: token, MaxConns: 64, Timeout: 10 * time.Second, WriteWait: 25 * time.Second}
+	return Config{URL: baseURL, Token: token, MaxConns: 64, Timeout: 10 * time.Second, WriteWait: 35 * time.Second}
 }
 
 // Static returns a function for Config.Token that always returns the given token.

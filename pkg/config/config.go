@@ -285,7 +285,7 @@ func Default() Config {
 			RequestTimeout: 5 * time.Second, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second,
 			WriteTimeout: 30 * time.Second, IdleTimeout: 60 * time.Second,
 			MaxBody: 1 << 20, MaxHeader: 16 << 10, MaxConnections: 16_384, MaxInFlight: 1024,
-			MaxWait: time.Second, MaxWriteWait: 20 * time.Second,
+			MaxWait: time.Second, MaxWriteWait: 30 * time.Second,
 			MinVersionWait: 200 * time.Millisecond, Gzip: true, CORS: CORS{Origins: []string{}, MaxAge: 2 * time.Hour},
 		},
 		Limits: Limits{

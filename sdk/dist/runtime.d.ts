@@ -1,4 +1,4 @@
-/** In a burst, a write waits for its turn for up to 20 s. */
+/** In a burst, a write waits for its turn for up to 30 s. */
 export declare const timeouts: {
     read: number;
     write: number;
