@@ -9,10 +9,11 @@ test("the repository installs as the SDK alone, from a git URL and from its tarb
   const run = (cwd: string, program: string, ...args: string[]) =>
     execFileSync(program, args, { cwd, encoding: "utf8" }).trim();
   try {
-    // A repository of its own has the uncommitted changes too.
+    // A repository of its own has the uncommitted changes too. Untracked files come and go with other tests.
     const git = ["-c", "user.name=test", "-c", "user.email=test@example.com", `--git-dir=${work}/likectl.git`];
     run(work, "git", "init", "--quiet", "--bare", "likectl.git");
-    run(root, "git", ...git, "--work-tree=.", "add", "--all");
+    const add = [...git, "--work-tree=.", "update-index", "--add", "--remove", "-z", "--stdin"];
+    execFileSync("git", add, { cwd: root, input: run(root, "git", "ls-files", "-z") });
     run(root, "git", ...git, "--work-tree=.", "commit", "--quiet", "--no-gpg-sign", "--message=all");
     const tarball = run(root, "npm", "pack", "--silent", "--pack-destination", work);
 
