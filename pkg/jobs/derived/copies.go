@@ -55,6 +55,9 @@ var all = []derived{
 		name: "the marker of the cache's owner", prefixes: []string{"owner"},
 		anonymous: "it has only the store's identity",
 	}, {
+		name: "the note that reads pile up", prefixes: []string{"slowreads"},
+		anonymous: "it is only a flag",
+	}, {
 		// They may be in a Redis of their own. A restore or a migration outdates them by raising the epoch.
 		name: "the Bloom filters", prefixes: []string{"f:"},
 		anonymous: "they have only bits of hashes",

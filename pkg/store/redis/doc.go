@@ -36,7 +36,7 @@
 //	changed                       the log of changed counts, at most 400 kB             24 hours without a write
 //	owner                         the identity of the store that uses this Redis        never
 //	beats, beats:DATABASE         the aggregators' heartbeats; see beats.go             never
-//	slow_reads                    tells the aggregators that reads pile up              1 second
+//	slowreads                     tells the aggregators that reads pile up              1 second
 //	f:{TOPIC:DATABASE:PARTITION}  a Bloom filter                                        7 days without a service
 //	f:{…:draft}, f:{TOPIC:plan}   a filter that is being rebuilt, and the plan for it   7 days
 //	hll:{COUNTER:TYPE:ID}:REGION  tier 5: a HyperLogLog of a hot item's likers          24 hours after it was hot

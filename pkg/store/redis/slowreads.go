@@ -9,7 +9,7 @@ import (
 	driver "github.com/redis/go-redis/v9"
 )
 
-func (s *Store) slowReadsKey() string { return s.cfg.Prefix + "slow_reads" }
+func (s *Store) slowReadsKey() string { return s.cfg.Prefix + "slowreads" }
 
 // NoteSlowReads records for some time that an instance's reads pile up.
 func (s *Store) NoteSlowReads(ctx context.Context, ttl time.Duration) error {
