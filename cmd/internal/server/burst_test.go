@@ -159,13 +159,46 @@ func TestAStopWithAFullQueueAnswersEveryWrite(t *testing.T) {
 		if strings.HasPrefix(answer, "200 ") {
 			accepted++
 		} else {
-			require.Regexp(t, `^503 .*nothing was applied`, answer)
+			require.Regexp(t, `^503 .*is stopping; nothing was applied`, answer)
 		}
 	}
 	require.NoError(t, connectTo(t, dsn).QueryRow(t.Context(), "select count(*) from edges").Scan(&stored))
 	require.Equal(t, accepted, stored)
 	require.Positive(t, accepted)
 	require.Less(t, accepted, writes)
+}
+
+func TestOnlyLikesThatCanSucceedWaitInABurst(t *testing.T) {
+	t.Parallel()
+	const likesWaiting = 40
+	_, dsn, settings := behindProxy(t, containers.SharedPostgres(t))
+	settings["http.max_in_flight"], settings["erase.api"] = 4, true
+	settings["limits.enabled"], settings["limits.like"] = true, []map[string]any{{"limit": 1, "window": "1h"}}
+	ann := caller{t, serveText(t, "1", settings)[0], "ann"}
+	ann.write("POST", "/v1/like", post("a"))
+
+	database := connectTo(t, dsn)
+	_, err := database.Exec(t.Context(), `
+		create table slow as select 1 as seconds;
+		create function delay() returns trigger language plpgsql as 'begin perform pg_sleep(seconds) from slow; return null; end';
+		create trigger delay after insert on edges execute function delay()`)
+	require.NoError(t, err)
+	var burst sync.WaitGroup
+	defer burst.Wait()
+	burst.Go(func() {
+		fromEach(ann, likesWaiting+5, func(c caller) string { return c.call("POST", "/v1/like", post("a")) })
+	})
+	waiting := ann.s.host.Serving().API.Waiting
+	require.Eventually(t, func() bool { return waiting() >= likesWaiting }, time.Minute, time.Millisecond)
+
+	require.Contains(t, ann.call("POST", "/v1/like", post("b")), "429 {")
+	require.Contains(t, ann.as("bob").call("POST", "/v1/like", `{"item_type":"unknown","item_id":"a"}`), "400 {")
+	require.Contains(t, ann.as("backend").call("PUT", "/v1/items", post("b", `"owner_id":"ann","visibility":"private"`)), "200 {")
+	require.Regexp(t, `^20. \{`, ann.as("backend").call("DELETE", "/v1/users/cy", ""))
+	require.Greater(t, waiting(), likesWaiting/2, "the burst goes on")
+
+	_, err = database.Exec(t.Context(), "update slow set seconds = 0")
+	require.NoError(t, err)
 }
 
 func TestLikesThatWaitForALockedTableGoToTheSpool(t *testing.T) {

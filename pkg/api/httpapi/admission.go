@@ -1,14 +1,10 @@
 package httpapi
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
 	"time"
 
 	"likectl/pkg/base/admission"
-	"likectl/pkg/likes"
 )
 
 // effect says what a route does. The method does not, since reads of many items use POST.
@@ -18,15 +14,11 @@ const (
 	readOnly effect = iota
 	// polling is a read that may be idle for long.
 	polling
-	// clicking sets or clears one reaction of one user.
-	clicking
-	// counting adds views or shares, which count even if their page has gone.
-	counting
-	// mutating is any other write.
-	mutating
+	// reacting changes likes or other counters. It waits for its turn in [call.write], once it is known to be valid.
+	reacting
+	// managing changes items, blocks, follows or users. It has a queue of its own, so that no burst of likes delays it.
+	managing
 )
-
-func (e effect) writes() bool { return e >= clicking }
 
 const (
 	// narrowPlaces is how many writes run while reads pile up. More would fill the statements that they share with feeds.
@@ -35,29 +27,48 @@ const (
 	waitingBytes = 32 << 10
 )
 
-// newWriteQueue returns the queue of the writes. Those that go to a log take longer, and need no disk of the database.
-// So they get more places, and keep them.
-func newWriteQueue(limits Limits, ack likes.Ack, reads *admission.Reads) *admission.Queue {
-	places := func() int {
-		switch {
-		case ack == likes.AckLogged:
-			return max(limits.MaxInFlight*3/4, 1)
-		case reads.PileUp():
-			return min(max(limits.MaxInFlight/4, 1), narrowPlaces)
-		default:
-			return max(limits.MaxInFlight/4, 1)
-		}
-	}
-	return admission.NewQueue(admission.QueueConfig{
-		Places:      places,
+// openQueues makes the queues of the writes. The managing ones get a quarter as much room for waiting.
+func (a *API) openQueues() {
+	limits := a.cfg.Limits
+	cfg := admission.QueueConfig{
+		Places:      a.reactionPlaces,
 		MaxWait:     limits.MaxWriteWait,
 		MaxBytes:    limits.MaxWaitingWrites * waitingBytes,
 		StallAfter:  limits.RequestTimeout,
 		StalledWait: limits.MaxWait,
-	})
+	}
+	a.reactions = admission.NewQueue(cfg)
+
+	cfg.Places = a.databasePlaces
+	cfg.MaxBytes /= 4
+	a.management = admission.NewQueue(cfg)
 }
 
-// admitRead serves a read once it has a place.
+// databasePlaces returns how many writes of a queue may go to the database at once.
+func (a *API) databasePlaces() int {
+	places := max(a.cfg.Limits.MaxInFlight/4, 1)
+	if a.cfg.Reads.PileUp() {
+		return min(places, narrowPlaces)
+	}
+	return places
+}
+
+// admit serves a request once it has a place.
+func (a *API) admit(ctx context.Context, c *call, rt *route) error {
+	if c.names.text.Any() {
+		ctx = c.names.text.WithKnown(ctx, &c.names.known)
+	}
+
+	switch rt.effect {
+	case reacting:
+		return rt.serve(ctx, c)
+	case managing:
+		return a.admitManaging(ctx, c, rt)
+	default:
+		return a.admitRead(ctx, c, rt)
+	}
+}
+
 func (a *API) admitRead(ctx context.Context, c *call, rt *route) error {
 	if err := a.reads.Enter(ctx); err != nil {
 		return err
@@ -68,56 +79,51 @@ func (a *API) admitRead(ctx context.Context, c *call, rt *route) error {
 		began := a.cfg.Reads.Begin(time.Now())
 		defer a.cfg.Reads.End(began)
 	}
-	return a.handle(ctx, c, rt)
+	ctx, cancel := a.withTimeout(ctx)
+	defer cancel()
+	return rt.serve(ctx, c)
 }
 
-// admitWrite serves a write in its turn.
-func (a *API) admitWrite(ctx context.Context, c *call, rt *route) (err error) {
+func (a *API) admitManaging(ctx context.Context, c *call, rt *route) (err error) {
 	var turn *admission.Turn
-	waits := !a.writes.TryEnter()
-	if waits {
-		turn, err = a.writes.Enter(ctx, c.waitingWrite(rt))
+	if !a.management.TryEnter() {
+		turn, err = a.wait(ctx, a.management, admission.Write{Bytes: waitingBytes + cap(c.in), Client: c.sender()})
 		if err != nil {
 			return err
 		}
 	}
-	defer func() { a.writes.Leave(turn, err == nil) }()
+	defer func() { a.management.Leave(turn, err == nil) }()
 
-	if waits { // the store may have changed meanwhile
-		if err := a.checkCatalog(ctx); err != nil {
-			return err
-		}
-	}
-	return a.handle(ctx, c, rt)
+	ctx, cancel := a.withTimeout(ctx)
+	defer cancel()
+	return rt.serve(ctx, c)
 }
 
-func (c *call) waitingWrite(rt *route) admission.Write {
-	w := admission.Write{Bytes: waitingBytes + cap(c.in)}
-	if rt.effect != counting {
-		w.Client = c.sender()
+// wait returns when it is a write's turn. After a success, leave the queue.
+func (a *API) wait(ctx context.Context, q *admission.Queue, w admission.Write) (*admission.Turn, error) {
+	turn, err := q.Enter(ctx, w)
+	if err != nil {
+		return nil, err
 	}
-	if rt.effect == clicking {
-		w.Subject = c.clickSubject()
+	if err := a.checkCatalog(ctx); err != nil { // the store may have changed meanwhile
+		q.Leave(turn, false)
+		return nil, err
 	}
-	return w
+	return turn, nil
 }
 
-// clickSubject names the user and the item of a click, so that two clicks on one button keep their order.
-func (c *call) clickSubject() string {
-	var click struct {
-		User json.RawMessage `json:"user_id"`
-		Type json.RawMessage `json:"item_type"`
-		Item json.RawMessage `json:"item_id"`
-	}
-	if json.Unmarshal(c.in, &click) != nil {
-		return "" // the route refuses it
-	}
-	id := func(raw []byte) []byte { return bytes.Trim(raw, `"`) }
-	return fmt.Sprintf("%d %s %s %s %s", c.caller.User, c.caller.Name, id(click.User), click.Type, id(click.Item))
+// withTimeout limits the calls of an admitted request. ReadTimeout covers receiving the body.
+func (a *API) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, a.cfg.Limits.RequestTimeout)
 }
 
 // RefuseWaiting answers the waiting writes with 503, and lets no further one wait. It is for a server that stops.
-func (a *API) RefuseWaiting() { a.writes.Close() }
+func (a *API) RefuseWaiting() {
+	a.reactions.Close()
+	a.management.Close()
+}
 
 // Waiting returns the number of requests queued for admission.
-func (a *API) Waiting() int { return a.reads.Waiting() + a.writes.Waiting() }
+func (a *API) Waiting() int {
+	return a.reads.Waiting() + a.reactions.Waiting() + a.management.Waiting()
+}

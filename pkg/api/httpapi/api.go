@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
@@ -146,7 +147,9 @@ type API struct {
 	methods     []string     // all methods that routes use
 	ids         requestIDs
 	reads       *admission.Gate
-	writes      *admission.Queue
+	reactions   *admission.Queue
+	management  *admission.Queue
+	spooled     atomic.Int64            // when a write last got 202, in Unix nanoseconds
 	calls       sync.Pool               // holds *call values
 	proxy       sync.Once               // warns once about an untrusted proxy
 	logThrottle [len(table)]logThrottle // a log throttle for each kind of error
@@ -219,19 +222,19 @@ func New(cfg Config) (*API, error) {
 	cfg.DeviceHeader = http.CanonicalHeaderKey(cfg.DeviceHeader)
 
 	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), ids: newRequestIDs(), reads: reads}
-	a.writes = newWriteQueue(cfg.Limits, contract.Ack, cfg.Reads)
+	a.openQueues()
 	a.hub = newHub(a)
 	a.loader = page.New(page.Config{Service: cfg.Service, IDs: cfg.IDs, Guard: cfg.Guard, Records: cfg.Preload, Adjust: a.adjustCounts})
 	a.calls.New = func() any { return &call{api: a, json: new(decoder)} }
 
 	routes := []route{
-		{"POST", "/v1/like", clicking, caller, jsonBody, a.mutate(likeShape, likes.Likes, likes.Set)},
-		{"DELETE", "/v1/like", clicking, caller, bodyOrQuery, a.mutate(likeShape, likes.Likes, likes.Clear)},
-		{"POST", "/v1/save", clicking, caller, jsonBody, a.mutate(saveShape, likes.Saves, likes.Set)},
-		{"DELETE", "/v1/save", clicking, caller, bodyOrQuery, a.mutate(saveShape, likes.Saves, likes.Clear)},
-		{"POST", "/v1/view", counting, anyone, beacon, a.tally(viewShape, likes.Views)},
-		{"POST", "/v1/views", counting, anyone, beacon, a.views},
-		{"POST", "/v1/share", counting, caller, jsonBody, a.tally(shareShape, likes.Shares)},
+		{"POST", "/v1/like", reacting, caller, jsonBody, a.mutate(likeShape, likes.Likes, likes.Set)},
+		{"DELETE", "/v1/like", reacting, caller, bodyOrQuery, a.mutate(likeShape, likes.Likes, likes.Clear)},
+		{"POST", "/v1/save", reacting, caller, jsonBody, a.mutate(saveShape, likes.Saves, likes.Set)},
+		{"DELETE", "/v1/save", reacting, caller, bodyOrQuery, a.mutate(saveShape, likes.Saves, likes.Clear)},
+		{"POST", "/v1/view", reacting, anyone, beacon, a.tally(viewShape, likes.Views)},
+		{"POST", "/v1/views", reacting, anyone, beacon, a.views},
+		{"POST", "/v1/share", reacting, caller, jsonBody, a.tally(shareShape, likes.Shares)},
 		{"GET", "/v1/count", readOnly, anyone, noBody, a.count},
 		{"GET", "/v1/counts", readOnly, anyone, noBody, a.counts(false)},
 		{"POST", "/v1/counts", readOnly, anyone, jsonBody, a.counts(false)},
@@ -248,7 +251,7 @@ func New(cfg Config) (*API, error) {
 		{"GET", "/v1/top", readOnly, anyone, noBody, a.top},
 		{"GET", "/v1/history", readOnly, anyone, noBody, a.history},
 		{"GET", "/v1/changes", polling, service, noBody, a.changes},
-		{"POST", "/v1/likes:batch", mutating, service, jsonBody, a.batch},
+		{"POST", "/v1/likes:batch", reacting, service, jsonBody, a.batch},
 		{"GET", "/openapi.json", readOnly, public, noBody, a.serveDocument(doc, jsonType)},
 		{"GET", "/like-button.js", readOnly, public, noBody, a.serveDocument(documentOf(widget.Script), scriptType)},
 	}
@@ -266,17 +269,17 @@ func New(cfg Config) (*API, error) {
 // catalogRoutes returns the routes that exist only if Config.Catalog is set.
 func (a *API) catalogRoutes() []route {
 	return []route{
-		{"PUT", "/v1/items", mutating, service, jsonBody, a.putItem},
-		{"DELETE", "/v1/items", mutating, service, bodyOrQuery, a.deleteItem},
-		{"PUT", "/v1/blocks", mutating, service, jsonBody, a.relation(store.BlocksTable, true)},
-		{"DELETE", "/v1/blocks", mutating, service, bodyOrQuery, a.relation(store.BlocksTable, false)},
-		{"PUT", "/v1/follows", mutating, service, jsonBody, a.relation(store.FollowsTable, true)},
-		{"DELETE", "/v1/follows", mutating, service, bodyOrQuery, a.relation(store.FollowsTable, false)},
-		{"POST", "/v1/items:batch", mutating, service, jsonBody, a.catalogBatch(store.ItemsTable)},
-		{"POST", "/v1/blocks:batch", mutating, service, jsonBody, a.catalogBatch(store.BlocksTable)},
-		{"POST", "/v1/follows:batch", mutating, service, jsonBody, a.catalogBatch(store.FollowsTable)},
+		{"PUT", "/v1/items", managing, service, jsonBody, a.putItem},
+		{"DELETE", "/v1/items", managing, service, bodyOrQuery, a.deleteItem},
+		{"PUT", "/v1/blocks", managing, service, jsonBody, a.relation(store.BlocksTable, true)},
+		{"DELETE", "/v1/blocks", managing, service, bodyOrQuery, a.relation(store.BlocksTable, false)},
+		{"PUT", "/v1/follows", managing, service, jsonBody, a.relation(store.FollowsTable, true)},
+		{"DELETE", "/v1/follows", managing, service, bodyOrQuery, a.relation(store.FollowsTable, false)},
+		{"POST", "/v1/items:batch", managing, service, jsonBody, a.catalogBatch(store.ItemsTable)},
+		{"POST", "/v1/blocks:batch", managing, service, jsonBody, a.catalogBatch(store.BlocksTable)},
+		{"POST", "/v1/follows:batch", managing, service, jsonBody, a.catalogBatch(store.FollowsTable)},
 		{"GET", "/v1/users/{id}/totals", readOnly, service, noBody, a.userTotals},
-		{"DELETE", "/v1/users/{id}", mutating, service, noBody, a.eraseUser},
+		{"DELETE", "/v1/users/{id}", managing, service, noBody, a.eraseUser},
 	}
 }
 
@@ -408,10 +411,7 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 			return err
 		}
 	}
-	if rt.effect.writes() {
-		return a.admitWrite(ctx, c, rt)
-	}
-	return a.admitRead(ctx, c, rt)
+	return a.admit(ctx, c, rt)
 }
 
 func (a *API) checkCatalog(ctx context.Context) error {
@@ -419,15 +419,4 @@ func (a *API) checkCatalog(ctx context.Context) error {
 		return nil
 	}
 	return a.cfg.CheckCatalog(ctx)
-}
-
-// handle calls the handler of an admitted request.
-func (a *API) handle(ctx context.Context, c *call, rt *route) error {
-	// This timeout covers only the service call. ReadTimeout covers receiving the body.
-	ctx, cancel := context.WithTimeout(ctx, a.cfg.Limits.RequestTimeout)
-	defer cancel()
-	if c.names.text.Any() {
-		ctx = c.names.text.WithKnown(ctx, &c.names.known)
-	}
-	return rt.serve(ctx, c)
 }

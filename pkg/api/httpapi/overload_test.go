@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/access/auth"
-	"likectl/pkg/base/admission"
 	"likectl/pkg/likes"
 	"likectl/testcontainers/support/bubbletest"
 )
@@ -116,20 +115,23 @@ func TestOverload_WritesLeavePlacesForFeeds(t *testing.T) {
 
 func TestOverload_OnlyWritesToTheDatabaseGiveWayToSlowReads(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
-		var reads admission.Reads
-		places := func(ack likes.Ack) (n int) {
-			for q := newWriteQueue(DefaultLimits(), ack, &reads); q.TryEnter(); {
-				n++
-			}
-			return n
-		}
-		require.Equal(t, 256, places(likes.AckCommitted))
+		committing := newFixture(t).api
+		spooling := newFixture(t, func(c *Config) { c.Service, c.Reads = accepting{c.Service}, committing.cfg.Reads })
+		require.Equal(t, 256, committing.reactionPlaces())
 
 		for range 20 {
-			reads.Begin(time.Now())
+			committing.cfg.Reads.Begin(time.Now())
 			time.Sleep(20 * time.Millisecond)
 		}
-		require.Equal(t, 768, places(likes.AckLogged))
-		require.Equal(t, 32, places(likes.AckCommitted))
+		require.Equal(t, 32, committing.reactionPlaces())
+		require.Equal(t, 32, spooling.api.reactionPlaces())
+
+		require.Equal(t, 202, spooling.do(spooling.request("POST", "/v1/like", goodLike, spooling.token(1, auth.User))).status)
+		require.Equal(t, 768, spooling.api.reactionPlaces())
+		time.Sleep(time.Second)
+		require.Equal(t, 256, spooling.api.reactionPlaces())
+
+		committing.contract.Ack = likes.AckLogged
+		require.Equal(t, 768, committing.reactionPlaces())
 	})
 }

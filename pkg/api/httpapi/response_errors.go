@@ -70,6 +70,7 @@ var table = [...]row{
 	{likes.ErrNotYet, 503, "version_not_reached", "The version is not readable yet", "the write that the version token names is not visible on this instance yet", false, 1},
 	{auth.ErrProviderDown, 503, "unavailable", "The identity provider is unavailable", auth.ErrProviderDown.Error(), false, 1},
 	{admission.ErrAbandoned, 503, "unavailable", "The write came too late", "the connection was closed, or the request waited too long; nothing was applied; retry unless the user has clicked again", false, 1},
+	{admission.ErrStopping, 503, "unavailable", "The instance is stopping", "this instance is stopping; nothing was applied; retry on another", false, 1},
 	{likes.ErrUnavailable, 503, "unavailable", "A store is unavailable", "a store is not responding; nothing was applied", false, 1},
 
 	{auth.ErrNoToken, 401, "unauthorized", "A token is needed", "send the header Authorization: Bearer TOKEN", false, 0},

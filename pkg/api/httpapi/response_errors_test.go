@@ -35,6 +35,7 @@ var wantTable = []struct {
 	{likes.ErrOverloaded, 503, "overloaded", true},
 	{likes.ErrUnavailable, 503, "unavailable", true},
 	{admission.ErrAbandoned, 503, "unavailable", true},
+	{admission.ErrStopping, 503, "unavailable", true},
 	{likes.ErrUncertain, 503, "uncertain", true},
 	{likes.ErrFenced, 503, "fenced", true},
 	{likes.ErrNotYet, 503, "version_not_reached", true},

@@ -24,13 +24,11 @@ type write struct {
 	result likes.Result
 }
 
-// write checks and applies a request's mutations, and stores each result in ws. Each mutation succeeds or fails on its own.
-func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch bool) {
-	if ws[0].Op != likes.Add { // a view is counted even if its page has gone
-		ctx = c.watchClient(ctx)
-	}
-	ctx = c.limitRate(ctx, ws)
+// stands reports whether no step has refused the write.
+func (w write) stands() bool { return w.result.Err == nil }
 
+// checkAndApply takes the steps that follow the rate limits.
+func (c *call) checkAndApply(ctx context.Context, ws []write, device abuse.Device, batch bool) {
 	// Check access before abuse. Otherwise an abuse error would reveal that a private item exists.
 	if len(ws) == 1 || ws[0].Op == likes.Add { // events have one viewer
 		c.checkAccess(ctx, ws)

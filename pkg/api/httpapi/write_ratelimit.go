@@ -26,14 +26,18 @@ func (c *call) limitRate(ctx context.Context, ws []write) context.Context {
 		c.caller.Scope < auth.Service && cfg.Abuse == nil && time.Now().UnixNano() > c.refusedUntil().Load() {
 		return admission.WithCheck(ctx, func() error { return c.takeWrite(ctx, &ws[0]) })
 	}
+	c.limitRateNow(ctx, ws)
+	return ctx
+}
+
+func (c *call) limitRateNow(ctx context.Context, ws []write) {
 	if ws[0].Op == likes.Add { // events have one counter
-		c.takeEach(ctx, cfg.Rates.of(ws[0].Edge.Counter, likes.Add), ws, func(*write) bool { return true })
-		return ctx
+		c.takeEach(ctx, c.api.cfg.Rates.of(ws[0].Edge.Counter, likes.Add), ws, func(*write) bool { return true })
+		return
 	}
 	for _, w := range remaining(ws) {
 		w.result.Err = c.takeWrite(ctx, w)
 	}
-	return ctx
 }
 
 // takeEach charges the selected writes to the caller's limit in one call, and refuses those beyond its quota.

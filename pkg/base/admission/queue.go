@@ -56,10 +56,10 @@ type Turn struct {
 	element  *list.Element // nil once admitted
 }
 
-var (
-	errStalled = likes.Errorf(likes.ErrUnavailable, "the writes before this one do not succeed; nothing was applied")
-	errClosed  = likes.Errorf(likes.ErrUnavailable, "shutting down; nothing was applied")
-)
+// ErrStopping is the error of a closed queue. It also matches [likes.ErrUnavailable].
+var ErrStopping = likes.Errorf(likes.ErrUnavailable, "shutting down; nothing was applied")
+
+var errStalled = likes.Errorf(likes.ErrUnavailable, "the writes before this one do not succeed; nothing was applied")
 
 // NewQueue returns an empty queue.
 func NewQueue(cfg QueueConfig) *Queue {
@@ -132,7 +132,7 @@ func (q *Queue) wait(ctx context.Context, t *Turn) error {
 		case <-tooLong:
 			return likes.Errorf(likes.ErrOverloaded, "the write has waited for its turn for %v; nothing was applied", q.cfg.MaxWait)
 		case <-q.closed:
-			return errClosed
+			return ErrStopping
 		case <-ctx.Done():
 			return Abandoned(ctx)
 		}
