@@ -94,6 +94,7 @@ type omit struct {
 	applied     bool // if set, heartbeats claim that the log is fully applied
 	alone       bool // if set, a shard's value is announced as the count
 	windowTime  bool // if set, windows are not sized by their duration
+	fewEvents   bool // if set, a round is divided however few events it has
 
 	// These are rules of an instance.
 	lagIsStrain  bool // if set, reads take turns during a backlog

@@ -17,7 +17,7 @@ type Omit struct {
 	Redo, Unite, Lease, Applied, Alone bool // of an aggregator
 	Latest, Wait, After                bool // of an instance
 	Demand                             bool // a single item is enough for a user's set
-	WindowTime                         bool // of an aggregator
+	WindowTime, FewEvents              bool // of an aggregator
 	Skip, SkipLimit, Backlog, NoGuess  bool // of an instance
 	ReadPause, FetchLimit              bool // of an instance
 }
@@ -81,7 +81,7 @@ func init() {
 
 // StartAggregatorWithout is StartAggregator with rules taken away.
 func StartAggregatorWithout(b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, o Omit) (*Aggregator, error) {
-	return startAggregator(b, dead, cfg, hooks, omit{redo: o.Redo, unite: o.Unite, lease: o.Lease, applied: o.Applied, alone: o.Alone, windowTime: o.WindowTime})
+	return startAggregator(b, dead, cfg, hooks, omit{redo: o.Redo, unite: o.Unite, lease: o.Lease, applied: o.Applied, alone: o.Alone, windowTime: o.WindowTime, fewEvents: o.FewEvents})
 }
 
 // The records of the log.

@@ -32,6 +32,8 @@ type lane struct {
 	most   int               // maximum events in the next round; lowered after a round fails or is slow
 	// windows are those of the last round. They divide the leased partitions.
 	windows []*window
+	// events is the number in the last successful round.
+	events int
 	// eventCost is the highest recent time for an event in a round.
 	eventCost time.Duration
 	// passing allows the next window to be committed even if it has no events. Such a window only advances the offsets

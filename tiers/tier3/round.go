@@ -64,10 +64,18 @@ func (l *lane) round(ctx context.Context) bool {
 	return failure == nil
 }
 
+// fewestEvents is how many events a further window needs. A round that is slow with fewer pays for the fixed cost of its
+// transactions, as on a database that is short of CPU time. More of them would make it slower still.
+const fewestEvents = 8
+
 // gather divides the partitions among the windows, and returns those that have work. For fairness, it starts with a
 // different partition each time.
 func (l *lane) gather() (due []*window) {
-	l.setWidth(max(l.width.Lanes()/len(l.lanes), 1))
+	width := l.width.Lanes() / len(l.lanes)
+	if !l.without.fewEvents {
+		width = min(width, l.events/fewestEvents)
+	}
+	l.setWidth(max(width, 1))
 	for _, w := range l.windows {
 		w.partitions = w.partitions[:0]
 	}
@@ -110,6 +118,7 @@ func (l *lane) planNextRound(windows []*window, began time.Time, took time.Durat
 
 	l.wait.Reset()
 	l.passing = false
+	l.events = events
 	l.width.Observe(took)
 	l.resize(events, took)
 	if !slices.ContainsFunc(windows, func(w *window) bool { return w.full }) {

@@ -183,7 +183,9 @@ func start(t *testing.T, k *node, cfg tier3.AggregatorConfig, hooks tier3.Aggreg
 		}
 		b.Databases = append(b.Databases, of)
 	}
-	a, err := tier3.StartAggregatorWithout(b, letters{queue{k}}, cfg, hooks, k.broken.omit())
+	omit := k.broken.omit()
+	omit.FewEvents = true // most simulated rounds are small
+	a, err := tier3.StartAggregatorWithout(b, letters{queue{k}}, cfg, hooks, omit)
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	ends.Go(func() { k.followClock(ctx, c) })

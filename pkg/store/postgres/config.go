@@ -79,7 +79,7 @@ const (
 	// not delay the rest.
 	connectTimeout, hostTimeout = 5 * time.Second, time.Second
 	// maxIdleTime is how long the pool keeps a connection that it does not need.
-	maxIdleTime = 30 * time.Second
+	maxIdleTime = 5 * time.Minute
 	// driverConnectTimeout is pgx's default.
 	driverConnectTimeout = 2 * time.Minute
 )
@@ -119,7 +119,6 @@ func poolConfig(c Config) (*pgxpool.Config, error) {
 	}
 	if !strings.Contains(c.DSN, "pool_max_conn_idle_time") {
 		p.MaxConnIdleTime = maxIdleTime
-		p.HealthCheckPeriod = min(p.HealthCheckPeriod, maxIdleTime/2)
 	}
 	if params := p.ConnConfig.RuntimeParams; params["application_name"] == "" && c.Writer != "" {
 		params["application_name"] = "likectl tier " + c.Writer
