@@ -34,6 +34,7 @@ func OpenOn(ctx context.Context, driver *pgxpool.Pool, schema string, c Config) 
 		writer: c.Writer, log: c.Logger,
 	}
 	s.spares = sparesAmong(cap(s.reading))
+	s.strain.few = make(chan struct{}, fewReads)
 	s.params.New = func() any { return new(params) }
 	s.pool = pool{driver: driver, borrow: s.borrower()}
 	err := withBorrowed(ctx, driver, schema, func(on session) error {

@@ -22,9 +22,11 @@ const (
 	BasicConns = 8
 	// growthPause is how long a pool does without a further connection after it was denied one.
 	growthPause = 2 * time.Second
-	// growthRest is the pause before a connection beyond BasicConns, in multiples of the time that the last one took. A server
-	// that is short of CPU time would otherwise spend it on new connections.
-	growthRest = 20
+	// growthRest is the pause before a connection beyond unpacedConns, in multiples of the time that the last one took. A server
+	// that is short of CPU time would otherwise spend it on new connections. longestRest ends the pause after a stall.
+	growthRest   = 20
+	longestRest  = 20 * time.Second
+	unpacedConns = 3
 )
 
 var (
@@ -37,7 +39,7 @@ type growth struct {
 	failed   atomic.Pointer[failedAttempt]
 	denied   atomic.Pointer[time.Time]
 	attempts atomic.Int32 // in the background
-	rested   atomic.Int64 // when the next connection beyond BasicConns may be opened, in Unix nanoseconds
+	rested   atomic.Int64 // when the next connection beyond unpacedConns may be opened, in Unix nanoseconds
 	// released wakes one waiting caller. It is nil for a borrowed pool, which opens connections in its own way.
 	released chan struct{}
 }
@@ -148,7 +150,7 @@ func (p *pool) awaitConnection(ctx context.Context) error {
 
 // grow opens a connection in the background, unless so many attempts are running.
 func (p *pool) grow(ctx context.Context, allowed int32) {
-	if p.open() >= BasicConns && time.Now().UnixNano() < p.rested.Load() {
+	if p.open() >= unpacedConns && time.Now().UnixNano() < p.rested.Load() {
 		return
 	}
 	running := p.attempts.Load()
@@ -160,7 +162,8 @@ func (p *pool) grow(ctx context.Context, allowed int32) {
 		defer p.attempts.Add(-1)
 		began := time.Now()
 		conn, err := p.driver.Acquire(context.WithValue(context.WithoutCancel(ctx), inBackground{}, true))
-		p.rested.Store(time.Now().Add(growthRest * time.Since(began)).UnixNano())
+		rest := min(growthRest*time.Since(began), longestRest)
+		p.rested.Store(time.Now().Add(rest).UnixNano())
 		switch {
 		case err == nil:
 			p.release(conn)

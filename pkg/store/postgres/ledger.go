@@ -186,10 +186,11 @@ func (s *Store) at(ctx context.Context, what, statement string, encode func(*par
 func (s *Store) atEach(ctx context.Context, what, statement string, encode func(*params), begin func(session), row func(session, [][]byte)) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	if err := s.acquireRead(ctx); err != nil {
+	turn, err := s.awaitTurn(ctx)
+	if err != nil {
 		return s.readErr(what, err)
 	}
-	defer func() { s.releaseReadAfter(ctx, err) }()
+	defer func() { s.endTurn(ctx, turn, err) }()
 	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool holds only *params
 	defer s.params.Put(p)
 	p.reset()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"likectl/pkg/base/batch/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -20,44 +19,12 @@ func (s *Store) read(ctx context.Context, what, statement string, encode func(*p
 func (s *Store) readIn(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	if err := s.acquireRead(ctx); err != nil {
+	turn, err := s.awaitTurn(ctx)
+	if err != nil {
 		return s.readErr(what, err)
 	}
-	defer func() { s.releaseReadAfter(ctx, err) }()
+	defer func() { s.endTurn(ctx, turn, err) }()
 	return s.query(ctx, what, statement, encode, begin, row)
-}
-
-// acquireRead implements the read queue. It waits until one of the connections that are not reserved for commits is free.
-// Readers must not wait in the pool itself: the pool serves callers in order, so commits would queue behind them.
-func (s *Store) acquireRead(ctx context.Context) error {
-	if err := s.ready(ctx); err != nil || store.IsPassing(ctx) {
-		return err
-	}
-	select {
-	case s.reading <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return &unsentError{ctx.Err()}
-	}
-}
-
-// sparesAmong returns the spares for so many read connections. One is for the slow read itself, and one stays free for the
-// reads that are not shared.
-func sparesAmong(connections int) coalesce.Spares { return coalesce.NewSpares(connections - 2) }
-
-// SpareReads implements [coalesce.SpareSource].
-func (s *Store) SpareReads() coalesce.Spares { return s.spares }
-
-func (s *Store) releaseRead(ctx context.Context) {
-	if !store.IsPassing(ctx) {
-		<-s.reading
-	}
-}
-
-// releaseReadAfter keeps the slot of an abandoned statement until that ends. Otherwise the next reader would take another
-// connection, and in the end those of the writers.
-func (s *Store) releaseReadAfter(ctx context.Context, outcome error) {
-	afterStatement(outcome, func() { s.releaseRead(ctx) })
 }
 
 // query runs a read-only statement without waiting in the read queue. The caller sets the timeout. Its errors are classified

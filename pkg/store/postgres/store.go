@@ -43,6 +43,7 @@ type Store struct {
 	byItem       indexCheck
 	rowSecurity  rowSecurity
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
+	strain       strain
 	spares       coalesce.Spares
 	cursors      atomic.Int32 // read slots that long scans hold
 	scanLimits   scanLimits
@@ -104,6 +105,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		path: takePath(config.ConnConfig), passive: c.Passive, writer: c.Writer, log: c.Logger, checking: make(chan struct{}, 1),
 	}
 	s.spares = sparesAmong(cap(s.reading))
+	s.strain.few = make(chan struct{}, fewReads)
 	s.scanLimits = defaultScanLimits
 	s.params.New = func() any { return new(params) }
 
