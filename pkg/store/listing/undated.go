@@ -46,10 +46,10 @@ func undatedLast[List any](lists []List, after likes.Member, limit int, read fun
 		return pages, nil
 	}
 
-	// A page that begins among the later likes and is filled by undated ones may lack earlier likes. A page that begins
-	// among the earlier likes and is short goes on with the undated ones.
+	// A page that begins among the later likes and is full, partly of undated ones, may lack earlier likes. A page
+	// that begins among the earlier likes and is short goes on with the undated ones.
 	from := endOfUndated()
-	lacksMore := func(page []likes.Member) bool { return len(page) == limit && isUndated(page[limit-1]) }
+	lacksMore := func(page []likes.Member) bool { return len(page) == limit && slices.ContainsFunc(page, isUndated) }
 	unwanted := isUndated
 	if after.LikedAt.Before(from.LikedAt) {
 		from = startOfUndated()
@@ -77,6 +77,7 @@ func undatedLast[List any](lists []List, after likes.Member, limit int, read fun
 
 	for i, page := range pages {
 		slices.SortFunc(page, NewestThenUndated)
+		page = slices.CompactFunc(page, func(a, b likes.Member) bool { return a.Edge == b.Edge }) // both reads may have an earlier like
 		pages[i] = page[:min(len(page), limit)]
 	}
 	return pages, nil

@@ -50,10 +50,8 @@ func testLatest(t *testing.T, s Store) {
 		for after, more := listing.Start(), true; more && len(got) <= items; {
 			page, err := s.LatestLikes(t.Context(), likes.Likes, 1, of, after, 4)
 			require.NoError(t, err)
-			for _, after = range page {
-				got = append(got, after)
-			}
-			more = len(page) == 4
+			got = append(got, page...)
+			after, more = got[len(got)-1], len(page) == 4
 		}
 		require.Equal(t, those(func(e likes.Edge) bool { return e.User == 1 && (of == 0 || e.Item.Type == of) }), got)
 	}

@@ -30,10 +30,13 @@ func (e *env) likeAt(g likes.Edge, at time.Time) {
 	e.do(e.any(), m)
 }
 
-// newestFirst are times in the order of the lists. Two are equal, one is before 2020, and the last two are unknown.
+// newestFirst are times in the order of the lists. Two are equal, three are before 2020, and the last two are unknown.
 func newestFirst() []time.Time {
 	early := time.Date(2015, 1, 1, 0, 0, 0, 0, time.UTC)
-	return []time.Time{past(3).Time(), past(2).Time(), past(2).Time(), past(1).Time(), early, likes.Undated(), likes.Undated()}
+	return []time.Time{
+		past(3).Time(), past(2).Time(), past(2).Time(), past(1).Time(),
+		early.Add(time.Hour), early.Add(time.Minute), early, likes.Undated(), likes.Undated(),
+	}
 }
 
 func usersOf(page []likes.Member) []likes.UserID {
