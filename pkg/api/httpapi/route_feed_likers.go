@@ -11,7 +11,7 @@ import (
 )
 
 // A feed waits for its likers for the request timeout divided by likersShare. It then answers without them.
-const likersShare = 5
+const likersShare = 10
 
 // appendLikers appends "likers", which has up to n likers of each item for which /v1/likers would list them. If they
 // cannot be read, it names the items in "likers_unknown" instead.

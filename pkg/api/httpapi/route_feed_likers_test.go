@@ -12,6 +12,7 @@ import (
 
 	"likectl/pkg/access/auth"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	pages "likectl/pkg/store/listing"
 	"likectl/testcontainers/support/bubbletest"
 )
@@ -60,6 +61,19 @@ func TestFeedLikers_FollowTheRulesOfTheList(t *testing.T) {
 	require.Equal(t, `null`, f.likersIn("likers=0", f.token(8, auth.User)))
 }
 
+func TestFeedLikers_AreFoundBehindAnyNumberOfBlockedUsers(t *testing.T) {
+	f := newFixture(t)
+	users := []likes.UserID{11}
+	for user := likes.UserID(100); user < 1300; user++ {
+		users = append(users, user)
+		_, err := f.catalog.PutBlock(t.Context(), store.Block{Blocker: 9, Blocked: user}, true)
+		require.NoError(t, err)
+	}
+	f.likedInTurn(postOf(1), users...)
+	f.api.cfg.Limits.RequestTimeout = time.Hour
+	require.Contains(t, f.likersIn("likers=2", f.token(9, auth.User)), `"post:1":["11"]`)
+}
+
 func TestFeedLikers_FollowTheAudience(t *testing.T) {
 	for audience, want := range map[Audience]string{OwnerOnly: `{"post:1":["11"]}`, ServiceOnly: `{}`} {
 		f := newFixture(t, func(c *Config) { c.Likers = map[likes.Counter]Audience{likes.Likes: audience} })
@@ -98,7 +112,7 @@ func TestFeedLikers_AreNamedAsUnknownIfTheyFail(t *testing.T) {
 				require.Contains(t, a.raw, `{"counts":{"post:1":{"likes":1},"post:2":{"hidden":true}},"mine":`)
 				require.Contains(t, a.raw, `"likers":{},"likers_unknown":["post:1"]`)
 				require.Equal(t, "true", a.header.Get("X-Stale-Data"))
-				require.LessOrEqual(t, time.Since(began), time.Second)
+				require.LessOrEqual(t, time.Since(began), 500*time.Millisecond)
 			})
 		})
 	}

@@ -63,7 +63,7 @@ func New(lists listing.ByTime, codec ids.Codec) *Finder {
 // Blocked users are replaced by earlier likers, since a short list would reveal that such a user likes the item.
 func (f *Finder) Find(ctx context.Context, items []likes.Item, n int, blocked Blocked) (map[likes.Item][]Liker, error) {
 	found := make(map[likes.Item][]Liker, len(items))
-	for limit := n; len(items) > 0 && limit <= likes.MaxPage; limit *= growth {
+	for limit := n; len(items) > 0; limit *= growth {
 		lists, err := f.readOrShare(ctx, items, limit)
 		if err != nil {
 			return nil, err
