@@ -55,9 +55,6 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 	if t.format == "yaml" && documents(text) > 1 {
 		return errors.New("it has settings after a --- line, which would be ignored: want one YAML document")
 	}
-	if len(section(into, "lists")) == 0 { // `config init` of 73db2665 wrote this heading over a comment
-		delete(into, "lists")
-	}
 	t.root, t.types = into, maps.Clone(section(section(into, "items"), "types"))
 	return nil
 }

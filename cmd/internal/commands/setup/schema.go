@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 	"time"
 
@@ -109,7 +108,7 @@ func schemaUp(ctx context.Context, cfg config.Config) ([]store.Migration, error)
 		if err != nil || !cfg.Needs().Registers {
 			return done, err
 		}
-		indexes, err = listedAs("index of likers by time")(service.FillByTime(ctx, cfg, os.Stderr))
+		indexes, err = fillByTime(ctx, cfg)
 		return append(done, indexes...), err
 	}
 
