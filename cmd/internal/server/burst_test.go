@@ -120,7 +120,9 @@ func TestNoRequestFailsIfTheDatabaseHasNoFurtherConnection(t *testing.T) {
 
 	database, _ := c.s.assembly().Stores.All.(*postgres.Store)
 	var refused atomic.Bool
-	for item := range each {
+	var items int // connections open at a pace, so the likes go on until one is refused
+	for deadline := time.Now().Add(time.Minute); items < each || !refused.Load() && time.Now().Before(deadline); items++ {
+		item := items
 		answers := fromEach(c, users, func(c caller) string {
 			defer func() { refused.CompareAndSwap(false, database.LacksConnections()) }()
 			return c.call("POST", "/v1/like", post(fmt.Sprint(item))) + c.call("GET", "/v1/likers?item_type=post&item_id=0", "")
@@ -131,7 +133,7 @@ func TestNoRequestFailsIfTheDatabaseHasNoFurtherConnection(t *testing.T) {
 	}
 	require.True(t, refused.Load(), "the server has refused a connection")
 
-	for item := range each {
+	for item := range items {
 		require.Contains(t, c.call("GET", fmt.Sprint("/v1/count?item_type=post&item_id=", item), ""), fmt.Sprint(`"likes":`, users))
 	}
 }

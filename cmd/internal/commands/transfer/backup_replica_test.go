@@ -238,6 +238,7 @@ func (s *replicated) check() {
 	s.exec(primary, "insert into follows select u, 1 from generate_series(2, 100000) u")
 	conflict := sync.OnceFunc(func() {
 		s.exec(primary, "delete from follows")
+		s.await(primary, "count(backend_xmin) = 1 from pg_stat_activity where datname = current_database()") // a snapshot would keep the rows
 		s.exec(primary, "vacuum (truncate off) follows")
 		s.catchUp(primary, standby)
 	})
