@@ -147,9 +147,9 @@ type slowStart struct {
 	delay func()
 }
 
-func (r slowStart) Put(ctx context.Context, edges []store.SlotEdge, old ...likes.Register) error {
+func (r slowStart) Put(ctx context.Context, edges []store.SlotEdge) error {
 	r.delay()
-	return r.Registers.Put(ctx, edges, old...)
+	return r.Registers.Put(ctx, edges)
 }
 
 func TestACopyThatOutlastsTheRetentionJoinsWhole(t *testing.T) {

@@ -9,7 +9,6 @@ import { LikeError, type Token } from "./protocol.js";
 import { tokenFrom } from "./token.js";
 import { LikeViews } from "./views.js";
 
-export type { LikedItem, LikedOptions, Liker, ListOptions, ListPage } from "./lists.js";
 export type {
   Change,
   Changes,
@@ -20,7 +19,6 @@ export type {
   Item,
   Reactions,
   ReadOptions,
-  ShareOptions,
   Token,
   Top,
   TopOptions,

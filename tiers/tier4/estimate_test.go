@@ -15,7 +15,7 @@ import (
 	"likectl/testcontainers/support/longtest"
 )
 
-func TestFillingLikersByTimeIsEstimated(t *testing.T) {
+func TestFillingLikersByTimeIsEstimatedAndRefused(t *testing.T) {
 	longtest.Only(t, "tiers")
 	t.Parallel()
 	const edges = 24_000 // more than the estimate reads
@@ -37,12 +37,15 @@ func TestFillingLikersByTimeIsEstimated(t *testing.T) {
 		require.NoError(t, s.Put(ctx, page))
 	}
 
-	scan := new(forecast.Scan)
-	require.NoError(t, cassandra.FillByTime(ctx, c, scan))
-	done, _ := scan.Rows()
-	require.EqualValues(t, edges, done)
-	estimate, err := s.EstimateRows(ctx)
+	short := &forecast.Scan{Limit: forecast.Limit{Time: time.Millisecond}}
+	_, err = cassandra.IndexByTime(ctx, c, short)
+	require.ErrorIs(t, err, forecast.ErrTooSlow)
+	done, total := short.Rows()
+	t.Logf("estimated %d of %d edges", total, edges)
+	require.InEpsilon(t, edges, total, 0.2)
+	require.Less(t, done, int64(edges/2))
+
+	made, err := cassandra.IndexByTime(ctx, c, &forecast.Scan{Limit: forecast.Limit{Time: time.Hour}})
 	require.NoError(t, err)
-	t.Logf("estimated %d of %d edges", estimate, edges)
-	require.InEpsilon(t, edges, estimate, 0.2)
+	require.True(t, made, "the refused fill is not taken for complete")
 }

@@ -45,7 +45,10 @@ func serveText(t *testing.T, setup string, more map[string]any) []*Server {
 		dsn := containers.SharedPostgres(t).Database(t)
 		_, err := postgres.SchemaUpPartitioned(t.Context(), dsn, 2)
 		require.NoError(t, err)
-		settings["postgres.dsn"] = dsn
+		if settings["postgres.dsn"] = dsn; more["lists.latest_likers"] != nil {
+			_, err = postgres.IndexByTime(t.Context(), dsn)
+			require.NoError(t, err)
+		}
 	} else {
 		settings["tier"], settings["embedded"] = setup, more["postgres.dsn"] == nil
 	}

@@ -36,8 +36,6 @@ func statements(cached bool) []statement {
 		{pagesStatement, pagesSQL},
 		{likersStatement, likersSQL},
 		{likedByStatement, likedBySQL},
-		{latestLikersStatement, latestLikersSQL},
-		{latestLikesStatement, latestLikesSQL},
 		{walkStatement, walkEdgesSQL},
 		{addStatement, add},
 		{forgetStatement, forgetSQL},

@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/listing"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/store/sharding/slots"
@@ -34,6 +35,7 @@ type Database interface {
 	store.CountLedger
 	store.SetSource
 	store.MixedReader
+	listing.ByTime
 	outbox.Store
 	outbox.ListReader
 
