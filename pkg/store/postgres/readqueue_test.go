@@ -20,13 +20,9 @@ func TestASlowServerGetsFewReadsAtATime(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
 	locker := connect(t, r.dsn)
-	running := func() int64 {
-		n, _ := r.Int(ctx, "select count(*) from pg_stat_activity where datname = current_database() and wait_event = 'relation'")
-		return n
-	}
 
 	// The first round has all read connections, and is slow.
-	for _, want := range []int64{7, 4} {
+	for _, want := range []int{7, 4} {
 		_, err := locker.Exec(ctx, "begin; lock table counters")
 		require.NoError(t, err)
 		var reads errgroup.Group
@@ -35,10 +31,10 @@ func TestASlowServerGetsFewReadsAtATime(t *testing.T) {
 				return s.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: 1}}, make([]store.CountRow, 1))
 			})
 		}
-		require.Eventually(t, func() bool { return running() >= want }, time.Minute, 10*time.Millisecond)
+		awaitLocks(t, r, want)
 		_, err = locker.Exec(ctx, "select pg_sleep(0.6)")
 		require.NoError(t, err)
-		require.Equal(t, want, running())
+		awaitLocks(t, r, want) // no reader can leave, so one too many would still be there
 
 		_, err = locker.Exec(ctx, "commit")
 		require.NoError(t, err)
