@@ -62,11 +62,6 @@ likers:
   # Every signed-in user.
   everyone: []
 
-lists:
-  # Index each item's likers by time, for order=latest on items with more than 10,000
-  # likers. It makes likes more expensive. With Postgres or Cassandra, run schema up.
-  #latest_likers: false
-
 # Live counts over /v1/stream and /v1/ws.
 live:
   # How often watched counts are read, 10ms to 10s.

@@ -176,7 +176,7 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 			s.Instances[i].Name, s.Instances[i].Tier, from.Tier)
 	}
 	if i := slices.IndexFunc(s.Instances, func(m Member) bool { return m.Alive() && m.InProcess }); i >= 0 {
-		return s, refuse("instance %s runs inside another program, and cannot follow a migration; switch that program to likectl.Dial, "+
+		return s, refuse("instance %s runs inside another program, and cannot follow a migration; switch that program to likectl.New, "+
 			"or if it has just ended wait %v", s.Instances[i].Name, silentAfter)
 	}
 

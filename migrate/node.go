@@ -244,6 +244,7 @@ func (n *Node) heartbeat(ctx context.Context) error {
 	m.Confirmed = n.self.Confirmed
 	m.Problem = n.self.Problem
 	m.Grows, m.Repartitions, m.OpensLaterSchemas = true, true, true
+	m.IndexesByTime = true
 
 	every := idleHeartbeat
 	if n.Record().Active() {

@@ -32,6 +32,8 @@ type Member struct {
 	Grows             bool `json:"grows,omitempty"`
 	Repartitions      bool `json:"repartitions,omitempty"`
 	OpensLaterSchemas bool `json:"opens_later_schemas,omitempty"`
+	// IndexesByTime is true if the instance always writes Cassandra's table of likers by time, unlike the release 73db2665.
+	IndexesByTime bool `json:"indexes_by_time,omitempty"`
 	// Databases lists how many databases the instance knows in each region, as in "us-west:2 eu-west:1". It is empty
 	// below tier 5.
 	Databases string `json:"databases,omitempty"`

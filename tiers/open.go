@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/serving/hot"
 	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
+	"likectl/pkg/store/listing"
 	"likectl/pkg/store/sharding/multidb"
 	"likectl/tiers/tier3"
 	"likectl/tiers/tier4"
@@ -39,9 +40,15 @@ type Options struct {
 	Log   *slog.Logger
 }
 
+// Service is the interface that every tier implements.
+type Service interface {
+	likes.Service
+	listing.ByTime
+}
+
 // Tier is an open tier. A process may hold several.
 type Tier struct {
-	Service  likes.Service
+	Service  Service
 	Auditor  store.Auditor
 	Sampler  store.Sampler
 	JobLocks store.JobLocks

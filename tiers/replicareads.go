@@ -44,7 +44,7 @@ func (t *Tier) watchWithReplica(ping, write func(context.Context) error) error {
 }
 
 // withReplica returns the service, with its replica as a fallback if it has one.
-func (t *Tier) withReplica(service *tier1.Service) likes.Service {
+func (t *Tier) withReplica(service *tier1.Service) Service {
 	if !t.hasReplica() {
 		return service
 	}

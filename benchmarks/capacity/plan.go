@@ -90,7 +90,7 @@ type Plan struct {
 
 // Measured sizes and rates. See README.md, and "Space" in docs/performance.md.
 const (
-	edgeBytes     = 180
+	edgeBytes     = 270
 	counterBytes  = 181 // size of one cached count in Redis
 	recentBytes   = 315 // Redis memory for each like made in the last day
 	recordBytes   = 240 // size of one log record in Kafka

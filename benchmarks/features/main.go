@@ -132,7 +132,6 @@ func measureLikes(ctx context.Context) error {
 	}{
 		{"integer ids", "%d", "%d", nil},
 		{"text ids", "0b9e5a52-6c1f-4d7e-9a35-%012d", "https://example.com/posts/%d", []string{"LIKECTL_IDS_USERS=text", "LIKECTL_IDS_ITEMS=text"}},
-		{"lists.latest_likers", "%d", "%d", []string{"LIKECTL_LISTS_LATEST_LIKERS=true"}},
 	} {
 		err := withServer(ctx, run.env, func(s *server) (err error) {
 			var costs [3]time.Duration

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -21,7 +22,9 @@ import (
 const (
 	feed runner.Traffic = "feed"
 	page runner.Traffic = "page"
-	like runner.Traffic = "like"
+	// feedLikers is a feed with the two latest likers of each item.
+	feedLikers runner.Traffic = "feed with likers"
+	like       runner.Traffic = "like"
 )
 
 // Among reads, one request in 200 is a like.
@@ -57,6 +60,9 @@ func (a *audience) appendPath(b []byte, load runner.Traffic, items []int64) []by
 	if load == page {
 		path = "/v1/counts?"
 	}
+	if load == feedLikers {
+		path += "likers=2&"
+	}
 	b = append(append(b, path...), "item_type=post&item_ids="...)
 	for _, item := range items {
 		b = append(a.Append(b, ids.Items, item), ',')
@@ -71,6 +77,10 @@ func (a *audience) appendRead(b []byte, load runner.Traffic, user int64, items [
 
 func goodRead(status int, body []byte) bool {
 	return status == http.StatusOK && workload.OnlyHidden(body)
+}
+
+func hasLikers(status int, body []byte) bool {
+	return goodRead(status, body) && bytes.Contains(body, []byte(`"likers":{"`))
 }
 
 // browse sends n feeds, which go through the active users and through the items in order.
@@ -186,8 +196,15 @@ func (a *audience) readScript(load runner.Traffic) runner.Script {
 
 // readerOf returns a script in which random users read pages or feeds.
 func (a *audience) readerOf(load runner.Traffic, draw func(*rand.Rand) int64) runner.Script {
-	pick, items := newRand(), make([]int64, 0, map[runner.Traffic]int{page: pageSize, feed: workload.FeedSize}[load])
-	return runner.Script{Good: goodRead, Next: func(b []byte) ([]byte, int64) {
+	size, good := workload.FeedSize, goodRead
+	if load == page {
+		size = pageSize
+	}
+	if load == feedLikers {
+		good = hasLikers
+	}
+	pick, items := newRand(), make([]int64, 0, size)
+	return runner.Script{Good: good, Next: func(b []byte) ([]byte, int64) {
 		items = drawDifferent(items[:0], pick, draw)
 		return a.appendRead(b, load, 1+pick.Int64N(a.active), items), 1
 	}}

@@ -54,6 +54,7 @@ func (l *lab) comparisons() []part {
 		c.part(all, mixed, "A like for every five feeds, at full load."),
 		c.part(all, quietLike, "Likes over two connections."),
 		c.part(all, feed, "Feeds at full load."),
+		c.part(all, feedLikers, "Feeds with two latest likers for each item, at full load."),
 		c.part(all, page, "Pages of 50 counts at full load."),
 		c.part(all, like, "Likes at full load, until they are counted."),
 		c.part(all, onlyViews, "Batches of ten views at full load, until they are counted."),
@@ -87,7 +88,9 @@ func (c *comparison) part(all []*contender, load runner.Traffic, about string) p
 
 func (c *comparison) yardstick(d *dataset) *contender {
 	y := c.lab.yardstick(d)
-	cases := map[runner.Traffic]measure{mixed: y.day(mixed), quietLike: y.day(quietLike), feed: y.feeds, like: y.likes}
+	cases := map[runner.Traffic]measure{
+		mixed: y.day(mixed), quietLike: y.day(quietLike), feed: y.reads(feed), feedLikers: y.reads(feedLikers), like: y.likes,
+	}
 	return &contender{comparison: c, name: compared(d.setup, ownSQL), users: &y.audience, up: y.up, down: y.down, cases: cases}
 }
 
@@ -109,6 +112,9 @@ func (c *comparison) tier(s *site, program string) *contender {
 		feed:      s.reads(feed),
 		like:      writing(s.likeClosedLoop),
 		onlyViews: writing(s.viewsAlone),
+	}
+	if program == "" {
+		cases[feedLikers] = s.reads(feedLikers)
 	}
 	if s.tier <= 2 && !s.embedded {
 		cases[page] = s.reads(page)

@@ -120,8 +120,10 @@ func (y *yardstick) down(context.Context) error {
 	return y.server.Stop()
 }
 
-func (y *yardstick) feeds(ctx context.Context, d time.Duration) (runner.Sample, error) {
-	return y.drive(ctx, y.readLoad(feed, d))
+func (y *yardstick) reads(load runner.Traffic) measure {
+	return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+		return y.drive(ctx, y.readLoad(load, d))
+	}
 }
 
 func (y *yardstick) likes(ctx context.Context, d time.Duration) (runner.Sample, error) {

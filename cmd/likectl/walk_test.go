@@ -217,6 +217,7 @@ func (w *walk) checkCounts() {
 func (w *walk) checkRegion() {
 	w.checkOwn()
 	w.checkLocks()
+	w.checkLatestLikers()
 	for _, item := range slices.Concat(w.items, w.formerItems) {
 		if w.model.merged[item] == "" {
 			w.until(w.model.counts(item), "GET", countOf(item), "")

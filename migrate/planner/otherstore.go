@@ -91,12 +91,6 @@ func (p planner) checkPostgres(ctx context.Context, cfg config.Config, side migr
 	if err := migrate.CheckTarget(ctx, p.t.Stores.Databases[0].Tables(), db.Tables()); err != nil {
 		return err
 	}
-	if indexed, err := db.IndexedByTime(ctx); err != nil {
-		return err
-	} else if cfg.Lists.LatestLikers && !indexed {
-		p.Fail("target index", "the target database lacks the index for lists.latest_likers, which the service uses", "the target cannot be opened",
-			"set lists.latest_likers in the target's configuration, and run `"+Command("likectl schema up", cfg)+"`")
-	}
 	// Do not look for running instances if an earlier migration took the database out of service. Its list of instances
 	// is outdated, and includes this instance.
 	if note, err := db.Tables().Note(ctx, tables.Closed); err != nil {

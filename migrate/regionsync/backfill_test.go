@@ -147,9 +147,9 @@ type slowStart struct {
 	delay func()
 }
 
-func (r slowStart) Put(ctx context.Context, edges []store.SlotEdge) error {
+func (r slowStart) Put(ctx context.Context, edges []store.SlotEdge, old ...likes.Register) error {
 	r.delay()
-	return r.Registers.Put(ctx, edges)
+	return r.Registers.Put(ctx, edges, old...)
 }
 
 func TestACopyThatOutlastsTheRetentionJoinsWhole(t *testing.T) {

@@ -33,7 +33,6 @@ type Config struct {
 	IDs      IDs      `mapstructure:"ids" doc:"whether ids are integers or text"`
 	Likers   Likers   `mapstructure:"likers" doc:"who may list the users of each counter"`
 	Counters Counters `mapstructure:"counters" is:"schema" doc:"counters besides likes, saves, views and shares, by name"`
-	Lists    Lists    `mapstructure:"lists" doc:"the order of lists"`
 	Live     Live     `mapstructure:"live" is:"local" doc:"live counts over /v1/stream and /v1/ws"`
 	Changes  Changes  `mapstructure:"changes" doc:"the change feed and its webhooks"`
 	Top      Top      `mapstructure:"top" doc:"the most liked and the trending items"`

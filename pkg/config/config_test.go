@@ -412,6 +412,10 @@ func TestUnknownVariablesAreRefusedAndNamed(t *testing.T) {
 	_, err = Load("", nil)
 	require.ErrorContains(t, err, "LIKECTL_REDIS_KEY_PER_ITEM: sets nothing; it has been removed")
 	t.Setenv("LIKECTL_REDIS_KEY_PER_ITEM", "")
+	for _, text := range []string{"lists: {latest_likers: false}", "lists:"} {
+		_, err = Load(write(t, text), nil)
+		require.ErrorContains(t, err, "there is no such key; it has been removed", text)
+	}
 	t.Setenv("LIKECTL_STOP_TIMEOUT", "30")
 	_, err = Load("", nil)
 	require.ErrorContains(t, err, "stop_timeout: durations need a unit: 30s")

@@ -28,11 +28,6 @@ func (i IDs) Text() ids.Text {
 	return text
 }
 
-// Lists configures the sort orders that are available for lists of likers.
-type Lists struct {
-	LatestLikers bool `mapstructure:"latest_likers" is:"schema" doc:"index each item's likers by time, for order=latest on items with more than 10,000 likers"`
-}
-
 // Live holds the limits for streaming count updates to clients.
 type Live struct {
 	Interval     time.Duration `mapstructure:"interval" doc:"how often watched counts are read, 10ms to 10s"`

@@ -9,9 +9,7 @@ import (
 
 // Rules returns the settings that a store records for its API servers.
 func (c Config) Rules() profile.Rules {
-	features := profile.Features{
-		Changes: c.Changes.Enabled, ChangeRetention: c.Changes.Retention, Top: c.Top.Enabled, LatestLikers: c.Lists.LatestLikers,
-	}
+	features := profile.Features{Changes: c.Changes.Enabled, ChangeRetention: c.Changes.Retention, Top: c.Top.Enabled}
 	if !maps.Equal(c.Items.Types, Default().Items.Types) {
 		features.ItemTypes = c.Items.Types
 	}
@@ -31,7 +29,7 @@ func (c Config) WithRules(r profile.Rules) Config {
 		c.Counters[name] = Counter(counter)
 	}
 	if f := r.Features; f != nil {
-		c.Changes.Enabled, c.Top.Enabled, c.Lists.LatestLikers = f.Changes, f.Top, f.LatestLikers
+		c.Changes.Enabled, c.Top.Enabled = f.Changes, f.Top
 		c.Changes.Retention = cmp.Or(f.ChangeRetention, c.Changes.Retention)
 		if len(f.ItemTypes) > 0 {
 			c.Items.Types = f.ItemTypes

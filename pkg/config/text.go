@@ -43,7 +43,7 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 }
 
 // removedKeys are gone without a successor, so the nearest key would be wrong advice.
-var removedKeys = []string{"filter.users", "redis.key_per_item"}
+var removedKeys = []string{"filter.users", "lists", "lists.latest_likers", "redis.key_per_item"}
 
 const adviceForRemoved = "it has been removed; delete it, and see the upgrade steps in CHANGELOG.md"
 

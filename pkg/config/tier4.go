@@ -58,7 +58,7 @@ func (c Config) CassandraStore() (cassandra.Config, error) {
 	k := c.Cassandra
 	out := cassandra.Config{
 		Addrs: k.Addrs, Keyspace: k.Keyspace, Datacenter: k.Datacenter, Replication: k.Replication, Stripes: c.Kafka.Stripes,
-		Username: k.Username, Password: k.Password.Reveal(), Timeout: k.Timeout, AllowUnsafe: k.AllowUnsafe, ByTime: c.Lists.LatestLikers,
+		Username: k.Username, Password: k.Password.Reveal(), Timeout: k.Timeout, AllowUnsafe: k.AllowUnsafe,
 	}
 	if k.TLS {
 		var err error

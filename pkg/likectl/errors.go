@@ -29,6 +29,8 @@ var (
 	ErrUncertain = likes.ErrUncertain
 )
 
+var errNoUser = likes.Errorf(ErrInvalid, "the user id is empty; nothing was sent")
+
 // Error is an error response, for [errors.As]. It has the HTTP status, the API's error code and the suggested retry delay.
 type Error = client.Error
 
@@ -57,8 +59,10 @@ func (e itemError) kind() error {
 	switch e.Code {
 	case "not_found":
 		return ErrNotFound
-	case "invalid":
+	case "invalid", "refused":
 		return ErrInvalid
+	case "erased":
+		return ErrErased
 	default:
 		return ErrUnavailable
 	}
@@ -68,8 +72,8 @@ func (e itemError) of(item Item) error {
 	return likes.Errorf(e.kind(), "%s %q: %s", item.Type, item.ID, e.Detail)
 }
 
-// ofView returns the error of one of several views, or nil. Like that of a single view, it wraps an [Error].
-func (e itemError) ofView(item Item) error {
+// ofWrite returns the error of one of several writes, or nil. Like that of a single write, it wraps an [Error].
+func (e itemError) ofWrite(item Item) error {
 	kind := e.kind()
 	switch e.Code {
 	case "":

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"likectl/pkg/likectl"
@@ -32,7 +33,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// start opens an empty service in this process. A client from Dial has the same calls.
+// start opens an empty service in this process. A client from New has the same calls.
 func start() (likes *inprocess.Service, stop func()) {
 	folder = must(os.MkdirTemp("", "likes"))
 	likes = must(inprocess.Open(ctx, likesqlite.Folder(folder), inprocess.Options{Changes: true, Top: true}))
@@ -59,14 +60,14 @@ func ExampleClient_Views() {
 	// 1 1
 }
 
-func ExampleDial() {
+func ExampleNew() {
 	service, stop := start()
 	defer stop()
 	server := httptest.NewServer(service.Handler("", signedIn)) // or: likectl serve --data FOLDER
 	defer server.Close()
 
 	secret := must(os.ReadFile(filepath.Join(folder, "secret")))
-	likes := must(likectl.Dial(ctx, server.URL, likectl.Options{Secret: secret}))
+	likes := must(likectl.New(server.URL, likectl.Options{Secret: secret}))
 	defer likes.Close()
 	fmt.Println(must(likes.Like(ctx, "ann", post)).Count)
 	// Output: 1
@@ -110,6 +111,59 @@ func ExampleClient_Reactions() {
 		fmt.Println(r.Item.ID, r.Counts, r.Mine["likes"])
 	}
 	// Output: hello map[likes:1 views:1] true
+}
+
+func ExampleClient_Feed() {
+	likes, stop := start()
+	defer stop()
+	for i := range 12 {
+		must(likes.Like(ctx, fmt.Sprint("fan", i), post))
+	}
+	must(likes.Like(ctx, "Bo", post))
+	must(likes.Like(ctx, "Ann", post))
+
+	options := likectl.FeedOptions{Counters: []string{"likes"}, Likers: 2}
+	for _, r := range must(likes.Feed(ctx, "cy", []likectl.Item{post}, options)) {
+		others := r.Counts["likes"] - int64(len(r.Likers))
+		fmt.Printf("Liked by %s and %d others\n", strings.Join(r.Likers, ", "), others)
+	}
+	// Output: Liked by Ann, Bo and 12 others
+}
+
+// A user's own profile shows their totals, and the posts that they have liked, two at a time.
+func ExampleClient_LikedPage() {
+	likes, stop := start()
+	defer stop()
+	for _, id := range []string{"first", "second", "third"} {
+		must(likes.Like(ctx, "ann", likectl.Item{Type: "post", ID: id}))
+	}
+
+	totals := must(likes.Totals(ctx, "ann"))
+	fmt.Println(totals.Given["likes"], "given,", totals.Received["likes"], "received")
+
+	options := likectl.ListOptions{Latest: true, Limit: 2}
+	page := must(likes.LikedPage(ctx, "ann", "post", options))
+	fmt.Println(page.Entries[0].ID, page.Entries[1].ID)
+
+	options.Cursor = page.Next // "load more"
+	page = must(likes.LikedPage(ctx, "ann", "post", options))
+	fmt.Println(page.Entries[0].ID, page.Next == "")
+	// Output:
+	// 3 given, 0 received
+	// third second
+	// first true
+}
+
+func ExampleClient_SetLikes() {
+	likes, stop := start()
+	defer stop()
+	ops := []likectl.LikeOp{{User: "ann", Item: post}, {User: "ann", Item: post, Counter: "saves"}}
+	for _, outcome := range must(likes.SetLikes(ctx, ops)) {
+		fmt.Println(outcome.Count, outcome.Err)
+	}
+	// Output:
+	// 1 <nil>
+	// 1 <nil>
 }
 
 func ExampleClient_Likers() {

@@ -6,9 +6,10 @@
 // A client acts for any user, so pass only user ids that your own sign-in has verified. A viewer is the user whose view a
 // read returns; "" stands for a visitor who is signed out.
 //
-// [Client.Reactions] and [Client.Likers] include the client's own likes and unlikes at every tier, so share one client.
+// Feeds and lists include the client's own likes and unlikes at every tier, so share one client. [Client.SetLikes] is the
+// exception, because the server returns no version tokens for a batch.
 //
-// Calls are not retried. All are safe to repeat after any error, except views without an event id.
+// Calls are not retried. All are safe to repeat after any error, except views and shares without an event id.
 package likectl
 
 import (
@@ -22,7 +23,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Options hold the credentials for [Dial]. Without Secret and Token, the secret comes from LIKECTL_SECRET.
+// Options hold the credentials for [New]. Without Secret and Token, the secret comes from LIKECTL_SECRET.
 type Options struct {
 	// Secret is the content of the file named secret in the server's data folder.
 	Secret []byte
@@ -43,13 +44,14 @@ type Client struct {
 	versions        *versions
 }
 
-// Dial returns a client of the server at url, such as http://127.0.0.1:8080. It fails if the server does not respond.
+// New returns a client of the server at url, such as http://127.0.0.1:8080. It sends no request, so your program can
+// start during an outage.
+func New(url string, o Options) (*Client, error) { return newClient(url, o, client.NewUntyped) }
+
+// Dial is like [New], but fails if the server does not respond. Prefer New.
 func Dial(ctx context.Context, url string, o Options) (*Client, error) {
 	return newClient(url, o, func(cfg client.Config) (*client.Client, error) { return client.Open(ctx, cfg) })
 }
-
-// New is like [Dial], but does not ask the server, so your program can start during an outage.
-func New(url string, o Options) (*Client, error) { return newClient(url, o, client.NewUntyped) }
 
 func newClient(url string, o Options, open func(client.Config) (*client.Client, error)) (_ *Client, err error) {
 	if len(o.Secret) == 0 && o.Token == "" {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"net/url"
-	"strings"
 	"time"
 
 	"likectl/pkg/base/retry"
@@ -27,13 +25,17 @@ type ItemSettings struct {
 	Locked *bool
 }
 
-// SetItem changes an item's settings. An item without settings is public and has no owner.
-func (c *Client) SetItem(ctx context.Context, item Item, s ItemSettings) error {
+func (s ItemSettings) fields() fields {
 	f := fields{"owner_id": s.Owner, "visibility": s.Visibility, "state": s.State, "counts": s.Counts, "topic": s.Topic}
 	if s.Locked != nil {
 		f["locked"] = *s.Locked
 	}
-	return c.call(ctx, http.MethodPut, "items", f.with(item), nil)
+	return f
+}
+
+// SetItem changes an item's settings. An item without settings is public and has no owner.
+func (c *Client) SetItem(ctx context.Context, item Item, s ItemSettings) error {
+	return c.call(ctx, http.MethodPut, "items", s.fields().with(item), nil)
 }
 
 // RemoveTopic takes an item out of its topic.
@@ -72,11 +74,10 @@ func (c *Client) Erase(ctx context.Context, user string) (json.RawMessage, error
 	if user == "" {
 		return nil, likes.Errorf(ErrInvalid, "the user id is empty; nothing was erased")
 	}
-	route := "users/" + strings.ReplaceAll(url.PathEscape(user), ".", "%2E") // "." and ".." are valid ids
 	pause := retry.Pause{Base: 20 * time.Millisecond, Max: time.Second}
 	for begun := false; ; begun = true {
 		var response struct{ Receipt json.RawMessage }
-		err := c.call(ctx, http.MethodDelete, route, nil, &response)
+		err := c.call(ctx, http.MethodDelete, userRoute(user), nil, &response)
 		if response.Receipt != nil || err != nil && !begun {
 			return response.Receipt, err
 		}

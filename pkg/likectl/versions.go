@@ -37,7 +37,7 @@ type versions struct {
 	sharedSince time.Time
 }
 
-// writer selects one user's writes to an item, or with the user "" those of all users.
+// writer selects one user's writes to an item. The user "" stands for all users, and the zero item for all items.
 type writer struct {
 	user string
 	item Item
@@ -52,12 +52,12 @@ type version struct {
 
 // add keeps the tokens of a user's write.
 func (vs *versions) add(user string, item Item, tokens []string) {
-	vs.keep(tokens, writer{user, item}, writer{item: item})
+	vs.keep(tokens, writer{user, item}, writer{user: user}, writer{item: item})
 }
 
 // addAccepted keeps the tokens of a 202 for its user alone. Other viewers' reads would wait in vain while the outage lasts.
 func (vs *versions) addAccepted(user string, item Item, tokens []string) {
-	vs.keep(tokens, writer{user, item})
+	vs.keep(tokens, writer{user, item}, writer{user: user})
 }
 
 func (vs *versions) keep(tokens []string, lists ...writer) {
@@ -116,6 +116,14 @@ func (vs *versions) forRead(viewer string, items ...Item) []string {
 		vs.sharedReads++
 	}
 	return tokens
+}
+
+// forUser returns the tokens of a user's newest writes to any item.
+func (vs *versions) forUser(user string) []string {
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	vs.forgetOld(time.Now())
+	return vs.appendNewest(nil, user, []Item{{}})
 }
 
 // appendNewest fills tokens up to maxSent with the newest of a user's writes to the items.

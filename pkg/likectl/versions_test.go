@@ -28,6 +28,7 @@ func TestVersions_AReadGetsTheViewersOwnAndThenTheNewest(t *testing.T) {
 		require.Equal(t, []string{"ann's", "cleared", "19", "18"}, tokens[:4])
 		require.Equal(t, []string{"of another item"}, vs.forRead("", post(3)))
 		require.Empty(t, vs.forRead("ann", Item{Type: "reel", ID: "1"}))
+		require.Equal(t, []string{"of another item", "ann's", "cleared"}, vs.forUser("ann"))
 	})
 }
 
@@ -38,7 +39,7 @@ func TestVersions_MemoryIsBounded(t *testing.T) {
 			vs.add("ann", post(i), []string{"token"})
 		}
 		require.Len(t, vs.all, maxKept)
-		require.Len(t, vs.byWriter, 2*maxKept)
+		require.Len(t, vs.byWriter, 2*maxKept+1)
 		require.Empty(t, vs.forRead("ann", post(maxKept-1)))
 		require.NotEmpty(t, vs.forRead("ann", post(maxKept)))
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -24,7 +23,7 @@ type ViewOptions struct {
 	EventID string
 }
 
-// NewEventID returns an id for [ViewOptions].
+// NewEventID returns an id for [ViewOptions] and [ShareOptions].
 func NewEventID() string { return likes.NewEventID(time.Now()).String() }
 
 // Viewed is the outcome for one item of [Client.Views].
@@ -113,22 +112,13 @@ func itemsOf(viewed []*Viewed) []Item {
 // sendViews returns an outcome for each item. If the whole request fails, each has its error.
 func sendViews(ctx context.Context, via *client.Client, viewer string, items []Item, o ViewOptions) ([]Viewed, error) {
 	batch := fields{"user_id": viewer, "counter": o.Counter, "event_id": o.EventID, "items": items}
-	var response struct {
-		Results []struct {
-			written
-			itemError
-		}
-	}
-	err := send(ctx, via, http.MethodPost, "views", batch, &response)
-	if err == nil && len(response.Results) != len(items) {
-		err = likes.Errorf(ErrUncertain, "POST /v1/views: the response has %d results for %d items", len(response.Results), len(items))
-	}
+	results, err := sendWrites(ctx, via, "views", batch, len(items))
 	viewed := make([]Viewed, len(items))
 	for i, item := range items {
 		viewed[i] = Viewed{Item: item, Err: err}
 		if err == nil {
-			viewed[i].Result = response.Results[i].result()
-			viewed[i].Err = response.Results[i].ofView(item)
+			viewed[i].Result = results[i].result()
+			viewed[i].Err = results[i].ofWrite(item)
 		}
 	}
 	return viewed, err

@@ -44,6 +44,22 @@ func (c *Client) View(ctx context.Context, viewer string, item Item) error {
 	return viewed[0].Err
 }
 
+// ShareOptions identify a share. The zero value counts a new one.
+type ShareOptions struct {
+	// EventID is a UUID, such as one from [NewEventID]. The item counts it once, so the call is then safe to repeat.
+	EventID string
+}
+
+// Share counts a user's share of an item that they may see.
+func (c *Client) Share(ctx context.Context, user string, item Item, o ShareOptions) (Result, error) {
+	if user == "" { // the service itself could share a private item
+		return Result{}, errNoUser
+	}
+	var response written
+	err := c.call(ctx, http.MethodPost, "share", fields{"user_id": user, "event_id": o.EventID}.with(item), &response)
+	return response.result(), err
+}
+
 func (c *Client) write(ctx context.Context, method, user string, item Item, counter string) (Result, error) {
 	path, body, err := fields{"user_id": user, "counter": counter}.with(item).encode(method, "like")
 	if err != nil {

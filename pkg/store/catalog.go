@@ -46,9 +46,10 @@ func NewTotals() Totals {
 	}
 }
 
-// Owner is a store that can list the items that a user owns. [Catalog.Totals] needs that list when the items' counters
-// are spread over several stores.
+// Owner has the reads of items that [Catalog.Totals] needs when edges and counters are spread over several stores.
 type Owner interface {
+	// CountNotLive returns how many of up to [likes.MaxPage] distinct items are hidden or deleted.
+	CountNotLive(ctx context.Context, items []likes.Item) (int64, error)
 	// Owned returns up to limit live items of a user, ordered by (type, id) and
 	// starting after the given item. Pass the zero Item for the first page.
 	Owned(ctx context.Context, owner likes.UserID, after likes.Item, limit int) ([]visibility.Item, error)

@@ -25,11 +25,15 @@ type Registers interface {
 	// Put writes registers to both tables. A register with the clock [Gone] belongs to an erased user, and is deleted
 	// instead. Put deletes it only from the by-item table, because the erasure reads the by-user table to find its
 	// remaining work. DropUser deletes from that table.
-	Put(ctx context.Context, rs []SlotEdge) error
+	//
+	// A caller that knows the stored state of each edge passes it as old, which may spare the store a read.
+	Put(ctx context.Context, rs []SlotEdge, old ...likes.Register) error
 
 	// ByItem returns up to limit registers of an item with user > after, by ascending user. A page may be short even if
 	// more registers follow, but it is never empty in that case.
 	ByItem(ctx context.Context, k Key, after likes.UserID, limit int) (rs []SlotEdge, more bool, err error)
+	// LatestLikers behaves like [Edges.LatestLikers], and so omits the unliked edges.
+	LatestLikers(ctx context.Context, c likes.Counter, items []likes.Item, after likes.Member, limit int) ([][]likes.Member, error)
 	// ByUser returns up to limit registers of a user in the order of [Edges.LikedBy].
 	ByUser(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]SlotEdge, error)
 	// DropUser deletes the user's registers of counter c, in ByUser order, up to and including the given

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/listing"
 )
 
 // Write is the net effect of one batch on one edge.
@@ -127,6 +128,8 @@ type Edges interface {
 	// descending id, starting after the given item. Pass the zero Item for the
 	// first page.
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
+
+	listing.ByTime
 
 	// Now reads the store's own clock, which all instances use as their reference clock.
 	Now(ctx context.Context) (time.Time, error)

@@ -7,6 +7,7 @@ export declare function wrong(name: string, want: string, value: unknown): LikeE
 export declare function textOf(value: unknown, name: string): string;
 /** Returns a user's id. Sessions often have 0 or false for a visitor who is signed out, so those are no ids. */
 export declare const userOf: (value: unknown, name?: string) => string;
+export declare function objectOf(value: unknown, name: string, want: string): Record<string, unknown>;
 /** Also accepts the API's spelling, which top lists and changes have. A change's `id` is not its item's. */
 export declare function itemOf(value: unknown, name?: string): Item;
 export declare function listOf<T>(value: unknown, name: string, each: (value: unknown, name: string) => T): T[];
@@ -15,13 +16,16 @@ export declare function wire(item: unknown, name?: string): {
     item_type: string;
     item_id: string;
 };
+/** Checks the option `likers`. It returns undefined for 0, because an older server refuses the field. */
+export declare function likersOf(value: unknown): number | undefined;
 /** Returns the API's fields for a read of several items. */
-export declare const query: (items: unknown, counters?: unknown) => {
+export declare const query: (items: unknown, counters?: unknown, likers?: number) => {
     items: {
         item_type: string;
         item_id: string;
     }[];
     counter_types: string[] | undefined;
+    likers: number | undefined;
 };
 /** Warns once of each option that a call does not have. */
 export declare function checkOptions(call: string, options: unknown, known: string[]): void;
@@ -34,4 +38,14 @@ export declare function topParameters(type: unknown, options: unknown, local?: s
 export declare const historyParameters: (item: unknown, options: unknown) => {
     item_type: string;
     item_id: string;
+};
+export declare const followedParameters: (type: unknown, ids: unknown, counter: unknown) => {
+    item_type: string;
+    item_ids: string[];
+    counter: string;
+};
+export declare const shareFields: (item: unknown, options: unknown) => {
+    item_type: string;
+    item_id: string;
+    event_id: string | undefined;
 };

@@ -1,5 +1,5 @@
 // Checks of the SDK's arguments. JavaScript turns any value into text, so a mistake would otherwise become an id.
-import { LikeError } from "./protocol.js";
+import { LikeError, maxLikers } from "./protocol.js";
 export const invalid = (detail) => new LikeError(400, "invalid", `${detail}; nothing was sent`);
 export const isPromise = (value) => typeof value?.then === "function";
 /** Returns the error for an argument that is not of the wanted kind. */
@@ -36,7 +36,7 @@ export function textOf(value, name) {
 }
 /** Returns a user's id. Sessions often have 0 or false for a visitor who is signed out, so those are no ids. */
 export const userOf = (value, name = "user") => textOf(value || undefined, name);
-function objectOf(value, name, want) {
+export function objectOf(value, name, want) {
     if (!value || typeof value !== "object" || Array.isArray(value) || isPromise(value))
         throw wrong(name, want, value);
     return value;
@@ -57,10 +57,22 @@ export function wire(item, name) {
     const { type, id } = itemOf(item, name);
     return { item_type: type, item_id: id };
 }
+/** Checks the option `likers`. It returns undefined for 0, because an older server refuses the field. */
+export function likersOf(value) {
+    if (value === undefined || value === 0)
+        return undefined;
+    if (typeof value !== "number")
+        throw wrong("likers", "a number", value);
+    if (!Number.isInteger(value) || value < 0 || value > maxLikers) {
+        throw invalid(`likers is ${value}, but must be a whole number from 0 to ${maxLikers}`);
+    }
+    return value;
+}
 /** Returns the API's fields for a read of several items. */
-export const query = (items, counters) => ({
+export const query = (items, counters, likers) => ({
     items: listOf(items, "items", wire),
     counter_types: counters ? listOf(counters, "counters", textOf) : undefined,
+    likers,
 });
 const warned = new Set();
 /** Warns once of each option that a call does not have. */
@@ -87,5 +99,14 @@ export function topParameters(type, options, local) {
 }
 export const historyParameters = (item, options) => ({
     ...parametersOf("history", options, ["counter", "days", "user_id"]),
+    ...wire(item),
+});
+export const followedParameters = (type, ids, counter) => ({
+    item_type: textOf(type, "type"),
+    item_ids: listOf(ids, "ids", textOf),
+    counter: textOf(counter, "counter"),
+});
+export const shareFields = (item, options) => ({
+    event_id: parametersOf("share", options, ["eventId"]).eventId,
     ...wire(item),
 });

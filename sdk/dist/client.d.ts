@@ -1,4 +1,5 @@
-import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reactions, type ReadOptions, type Token, type Top, type TopOptions, type Update, type Viewed, type ViewOptions, type Written } from "./protocol.js";
+import { type LikedItem, type LikedOptions, type Liker, type ListOptions, type ListPage } from "./lists.js";
+import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reactions, type ReadOptions, type ShareOptions, type Token, type Top, type TopOptions, type Update, type Viewed, type ViewOptions, type Written } from "./protocol.js";
 /** The keys of the members that only the package itself uses. */
 export declare const lastToken: unique symbol;
 export declare const setWith: unique symbol;
@@ -22,6 +23,8 @@ export declare class Client {
     view(item: Item, counter?: string): Promise<Written>;
     /** Counts a view of each of up to 100 items in one request, and returns their outcomes in order. */
     views(items: Item[], options?: ViewOptions): Promise<Viewed[]>;
+    /** Counts the visitor's share of an item. With `eventId` it is safe to repeat. */
+    share(item: Item, options?: ShareOptions): Promise<Written>;
     /** Returns the counts of up to 500 items, and the visitor's own reactions. */
     reactions(items: Item[], counters?: string[], options?: ReadOptions): Promise<Reactions>;
     /** Returns the most liked or the trending items of a type. */
@@ -30,6 +33,10 @@ export declare class Client {
     history(item: Item, options?: HistoryOptions): Promise<History>;
     /** Returns, for each of up to 50 items, up to three likers whom the visitor follows. */
     followedLikers(type: string, ids: string[], counter?: string): Promise<FollowedLikers>;
+    /** Returns a page of the likers whom the visitor may see. It throws `hidden` if the list is closed to them. */
+    likersPage(item: Item, options?: ListOptions): Promise<ListPage<Liker>>;
+    /** Returns a page of the items that the visitor likes. */
+    likedPage(options?: LikedOptions): Promise<ListPage<LikedItem>>;
     /** Returns the next changes, waiting up to `wait` seconds for one. It needs a service token, so call it on a server. */
     changes(options?: {
         cursor?: string;

@@ -1,5 +1,6 @@
-import { checkOptions, historyParameters, isPromise, itemOf, listOf, parametersOf, query, textOf, topParameters, wire, wrong, } from "./check.js";
+import { checkOptions, followedParameters, historyParameters, isPromise, itemOf, likersOf, listOf, parametersOf, query, shareFields, textOf, topParameters, wire, wrong, } from "./check.js";
 import { session } from "./lifecycle.js";
+import { likedList, likedParameters, likersList, likersParameters, } from "./lists.js";
 import { headersWith, LikeError, preferLenient, } from "./protocol.js";
 import { request } from "./request.js";
 import { Stream } from "./stream.js";
@@ -70,11 +71,16 @@ export class Client {
         const outcomes = await sendViews(fields, (route, body) => this.#call("POST", route, body));
         return items.map((item, i) => ({ item, ...outcomes[i] }));
     }
+    /** Counts the visitor's share of an item. With `eventId` it is safe to repeat. */
+    async share(item, options = {}) {
+        return this.#call("POST", "share", shareFields(item, options));
+    }
     /** Returns the counts of up to 500 items, and the visitor's own reactions. */
     async reactions(items, counters, options = {}) {
-        checkOptions("reactions", options, ["lenient"]);
+        checkOptions("reactions", options, ["lenient", "likers"]);
+        const likers = likersOf(options.likers);
         const all = listOf(items, "items", itemOf);
-        const read = (headers = {}) => reactionsIncluding(this.#versions.forRead(visitor, all), all, (some, tokens) => this.#call("POST", "reactions", query(some, counters), { ...headers, ...minVersion(tokens) }));
+        const read = (headers = {}) => reactionsIncluding(this.#versions.forRead(visitor, all), all, (some, tokens) => this.#call("POST", "reactions", query(some, counters, likers), { ...headers, ...minVersion(tokens) }));
         if (!options.lenient || Date.now() < this.#strictUntil)
             return read();
         try {
@@ -99,8 +105,17 @@ export class Client {
     }
     /** Returns, for each of up to 50 items, up to three likers whom the visitor follows. */
     async followedLikers(type, ids, counter = "likes") {
-        const items = { item_type: textOf(type, "type"), item_ids: listOf(ids, "ids", textOf) };
-        return this.#call("GET", "followed_likers", { ...items, counter: textOf(counter, "counter") });
+        return this.#call("GET", "followed_likers", followedParameters(type, ids, counter));
+    }
+    /** Returns a page of the likers whom the visitor may see. It throws `hidden` if the list is closed to them. */
+    async likersPage(item, options = {}) {
+        const tokens = () => this.#versions.forRead(visitor, [itemOf(item)]);
+        return likersList(likersParameters(item, options), this.#get, tokens).page();
+    }
+    /** Returns a page of the items that the visitor likes. */
+    async likedPage(options = {}) {
+        const tokens = () => this.#versions.forUser(visitor);
+        return likedList(likedParameters(options), this.#get, tokens).page();
     }
     /** Returns the next changes, waiting up to `wait` seconds for one. It needs a service token, so call it on a server. */
     async changes(options = {}) {
@@ -124,6 +139,7 @@ export class Client {
     remember(item, version) {
         this.#versions.add(visitor, itemOf(item), [version]);
     }
+    #get = (route, fields, headers) => this.#call("GET", route, fields, headers);
     async #call(method, route, fields, more = {}) {
         const headers = headersWith(await this.token(), more);
         const keepalive = method !== "GET" && route !== "reactions"; // a view survives leaving the page

@@ -4,6 +4,8 @@ export interface View {
     readonly counterName: string;
     /** Undefined for a view that has no element. */
     readonly onScreen?: boolean;
+    /** How many of the latest likers it shows. */
+    readonly likers?: number;
     render(): void;
 }
 /** What an entry needs of its page. */
@@ -32,6 +34,12 @@ export declare class Entry {
     get sending(): boolean;
     /** Whether an outage hides some of the visitor's own reactions. */
     get mineUnknown(): boolean;
+    /** The most likers that a view shows. */
+    get likersWanted(): number;
+    /** Returns up to `limit` likers. They never outnumber the count, which changes before they are read again. */
+    likers(limit: number): string[] | undefined;
+    /** Takes the likers of a read. Call `loaded` afterwards, which renders them. */
+    setLikers(likers: string[] | undefined): void;
     /** Undefined while an outage hides the visitor's reaction. */
     isOn(counter: string): boolean | undefined;
     /** The count or score with the clicks that are not confirmed yet; undefined if it is hidden or unknown. */

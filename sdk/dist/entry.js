@@ -22,6 +22,10 @@ export class Entry {
     /** A locked item only lets the visitor withdraw. */
     locked = false;
     #counts = {};
+    /** The latest likers. Undefined until they are read, and if the visitor may not list them. */
+    #likers;
+    /** Set from the visitor's like or unlike until a read of the likers is sure to include it. */
+    #likersChanged = false;
     #mine = new Mine();
     #wanted = new Map();
     /** When each counter was last decided by a click in this window. */
@@ -52,6 +56,20 @@ export class Entry {
     /** Whether an outage hides some of the visitor's own reactions. */
     get mineUnknown() {
         return !this.#mine.complete;
+    }
+    /** The most likers that a view shows. */
+    get likersWanted() {
+        return Math.max(0, ...[...this.views].map((view) => view.likers ?? 0));
+    }
+    /** Returns up to `limit` likers. They never outnumber the count, which changes before they are read again. */
+    likers(limit) {
+        if (this.state !== "ready" || this.#counts.hidden)
+            return undefined;
+        return this.#likers?.slice(0, Math.min(limit, this.count("likes") ?? limit));
+    }
+    /** Takes the likers of a read. Call `loaded` afterwards, which renders them. */
+    setLikers(likers) {
+        this.#likers = likers;
     }
     /** Undefined while an outage hides the visitor's reaction. */
     isOn(counter) {
@@ -150,8 +168,10 @@ export class Entry {
         const live = Object.entries(this.#live ?? {});
         this.#held = false;
         this.#live = undefined;
-        if (live.some(([counter, count]) => count !== this.#counts[counter]))
+        const differs = live.some(([counter, count]) => count !== this.#counts[counter]);
+        if (differs || this.#likersChanged)
             this.host.load(this);
+        this.#likersChanged = false;
     }
     #rivals(counter) {
         const { groups } = this.host;
@@ -193,8 +213,8 @@ export class Entry {
         this.writes++;
         this.hold();
         this.render();
-        if (doubt)
-            this.host.load(this); // it may have been applied all the same
+        if (doubt || this.#likersChanged)
+            this.host.load(this); // a failed write may have been applied all the same
     }
     #fail({ counter, on }, error) {
         this.#failure = { counter, on, error };
@@ -277,10 +297,24 @@ export class Entry {
             this.#counts[counter] = n + step(this.#mine.get(counter), on);
         this.#mine.confirm(counter, on);
         this.#unsure.delete(counter);
+        if (counter === "likes" && this.likersWanted > 0)
+            this.#likersChanged = true;
     }
     #showLive() {
+        const before = this.#counts.likes;
         this.#counts = merge(this.#counts, this.#live);
+        if (this.#outdatesLikers(before, this.#counts.likes))
+            this.host.load(this);
         this.render();
+    }
+    /**
+     * Whether a change of the live count calls for a read of the likers. It does only while they are too few to fill a
+     * view, or every like of a popular item would cause a read by each of its viewers.
+     */
+    #outdatesLikers(before, after) {
+        if (before === after || !this.host.signedIn)
+            return false;
+        return Math.min(Number(before ?? 0), Number(after ?? 0)) < this.likersWanted;
     }
     render() {
         for (const view of this.views)

@@ -161,15 +161,16 @@ export class Page {
     async #read(entries) {
         const [items, counters] = [entries.map((entry) => entry.item), this.#counters(entries)];
         const writes = entries.map((entry) => entry.writes);
+        const likers = Math.max(...entries.map((entry) => entry.likersWanted));
         let again = entries;
         try {
-            const answer = await this.orPublic((client) => client.reactions(items, counters, { lenient: true }));
+            const answer = await this.orPublic((client) => client.reactions(items, counters, { lenient: true, likers }));
             [this.groups, this.weights] = [foldKeys(answer.groups), foldKeys(answer.weights ?? {})];
             this.#setSignedIn(answer.mine !== undefined || answer.mine_unknown !== undefined);
             this.#setReadError(undefined);
             for (const counter of counters)
                 this.#accepted.add(counter);
-            again = entries.filter((entry, i) => entry.sending || entry.writes !== writes[i] || !this.#take(entry, answer));
+            again = entries.filter((entry, i) => entry.sending || entry.writes !== writes[i] || !this.#take(entry, answer, likers));
             if (this.tokenError?.temporary)
                 again = entries;
             this.#watch();
@@ -236,7 +237,8 @@ export class Page {
             this.#stream.renew();
     }
     /** Gives an entry its part of a response. Returns false if it must be read again. */
-    #take(entry, { counts, errors, mine, mine_unknown, locked }) {
+    #take(entry, answer, likersAsked) {
+        const { counts, errors, mine, mine_unknown, locked, likers, likers_unknown } = answer;
         const key = keyOf(entry.item);
         const error = errors?.[key];
         if (error?.error === "not_found")
@@ -245,8 +247,11 @@ export class Page {
             this.#refuse(new LikeError(400, error.error, error.detail), [entry.item], []);
         else if (counts[key]) {
             const own = mine_unknown?.includes(key) ? "unknown" : mine && (mine[key] ?? []).map(fold);
+            const likersUnknown = likers_unknown?.includes(key);
+            if (!likersUnknown && likersAsked >= entry.likersWanted)
+                entry.setLikers(likers?.[key]);
             entry.loaded(foldKeys(counts[key]), own, locked?.includes(key));
-            return !entry.mineUnknown;
+            return !entry.mineUnknown && !(likersUnknown && entry.likersWanted > 0);
         }
         else
             return false;

@@ -22,6 +22,10 @@ export interface Reactions extends Update {
     mine_unknown?: string[];
     /** The items that take no new reactions, as `type:id`. */
     locked?: string[];
+    /** With `likers`: user ids by `type:id`, newest first. An item has no entry if the viewer may not list its likers. */
+    likers?: Record<string, string[]>;
+    /** The items that have counts but no entry in `likers`, because of an outage. */
+    likers_unknown?: string[];
     groups: Record<string, string>;
     /** What each counter adds to the score of its group. */
     weights?: Record<string, number>;
@@ -29,6 +33,8 @@ export interface Reactions extends Update {
 export interface ReadOptions {
     /** Returns the counts during an outage even if none of the viewer's own reactions are known. */
     lenient?: boolean;
+    /** How many of each item's latest likers to read, up to 3. They are those of the counter `likes`. */
+    likers?: number;
 }
 /** One item in the result of the server entry's `reactions`. */
 export interface ItemReactions {
@@ -41,6 +47,10 @@ export interface ItemReactions {
     hidden: boolean;
     /** Present if the item takes no new reactions. */
     locked?: true;
+    /** With `likers`: user ids, newest first. Absent if the viewer may not list them, for example while signed out. */
+    likers?: string[];
+    /** Present if an outage hides the likers. It does not set `error`. */
+    likersUnknown?: true;
     /** `not_found` if the viewer may not see the item. */
     error?: {
         error: string;
@@ -55,6 +65,10 @@ export interface ViewOptions {
     /** `views`, or a configured tally. */
     counter?: string;
     /** A UUID. Each item counts it once, so the call is then safe to repeat. */
+    eventId?: string;
+}
+export interface ShareOptions {
+    /** A UUID. The item counts it once, so the call is then safe to repeat. */
     eventId?: string;
 }
 /** One item in the result of `views`. */
@@ -105,6 +119,16 @@ export interface FollowedLikers {
     likers: Record<string, string[]>;
     partial: boolean;
 }
+/** A user's sums by counter. */
+export interface Totals {
+    user_id: string;
+    /** The user's likes, saves and other reactions, except those of hidden and deleted items. */
+    given: Record<string, number>;
+    /** The counts of the user's live items, except those with hidden counts. */
+    received: Record<string, number>;
+    /** The hidden counts. Show them only to this user. */
+    received_hidden: Record<string, number>;
+}
 export interface Change {
     id: string;
     edge_id: string;
@@ -152,6 +176,8 @@ export declare const fold: (counter: string) => string;
 export declare const foldKeys: <T>(byCounter: Record<string, T>) => Record<string, T>;
 /** The most items in one request or stream. */
 export declare const maxItems = 500;
+/** The most likers of an item in a feed. */
+export declare const maxLikers = 3;
 /** The most views in one request. */
 export declare const maxViews = 100;
 /** Returns a random pause that doubles with each failure, up to 30 seconds. */

@@ -27,6 +27,8 @@ export const fold = (counter) => counter.toLowerCase().replaceAll("\ufe0f", "");
 export const foldKeys = (byCounter) => Object.fromEntries(Object.entries(byCounter).map(([counter, value]) => [fold(counter), value]));
 /** The most items in one request or stream. */
 export const maxItems = 500;
+/** The most likers of an item in a feed. */
+export const maxLikers = 3;
 /** The most views in one request. */
 export const maxViews = 100;
 /** Returns a random pause that doubles with each failure, up to 30 seconds. */

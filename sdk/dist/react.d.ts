@@ -31,6 +31,11 @@ export interface ItemReactions<Counter extends string = string> {
      * and `error` is set. `counts` is valid, and `toggle` sets an unknown reaction.
      */
     mineUnknown?: boolean;
+    /**
+     * With the option `likers`: the ids of the latest likers, newest first. Undefined until they are loaded, and if the
+     * visitor may not list them. They follow the visitor's own like once the server has confirmed it.
+     */
+    likers?: string[];
     /** True if the item takes no new reactions. `toggle` then only removes them. */
     locked: boolean;
     /** True once it is known that the visitor has no valid token. Ask them to sign in. */
@@ -43,6 +48,8 @@ export interface ItemReactions<Counter extends string = string> {
 export interface ReactionsOptions {
     /** The result of `reactions` in likectl/server. It is shown, also on the server, until the browser has its own. */
     initial?: readonly Rendered[];
+    /** How many of each item's latest likers to read, up to 3. They are those of the counter `likes`. */
+    likers?: number;
 }
 /** Returns the live reactions of items, in their order. All hooks and elements of a page share one request and stream. */
 export declare function useReactions<const Counter extends string>(type: string, ids: readonly string[], counters: readonly Counter[], options?: ReactionsOptions): ItemReactions<Counter>[];

@@ -1,6 +1,6 @@
 // The entry point likectl/react: hooks, and the elements' types for JSX.
 import { useEffect, useRef, useState } from "react";
-import { checkOptions, itemOf, listOf, textOf, topParameters, wrong } from "./check.js";
+import { checkOptions, itemOf, likersOf, listOf, textOf, topParameters, wrong } from "./check.js";
 import { page as currentPage, pageListeners } from "./current.js";
 import { Entry } from "./entry.js";
 import { asError, fold, foldKeys, keyOf, LikeError, mineUnknownError, } from "./protocol.js";
@@ -35,6 +35,7 @@ function seed(entry, initial) {
     if (!known)
         return entry;
     const counts = known.hidden ? { hidden: true } : foldKeys(known.counts);
+    entry.setLikers(known.likers);
     if (known.mineUnknown)
         entry.loaded(counts, "unknown", known.locked);
     else if (!known.error)
@@ -49,7 +50,8 @@ const outage = mineUnknownError();
 const noPage = { groups: {}, weights: {} };
 /** Returns the live reactions of items, in their order. All hooks and elements of a page share one request and stream. */
 export function useReactions(type, ids, counters, options = {}) {
-    checkOptions("useReactions", options, ["initial"]);
+    checkOptions("useReactions", options, ["initial", "likers"]);
+    const likers = likersOf(options.likers);
     const initial = listOf(options.initial ?? [], "initial", (one) => one);
     const items = listOf(ids, "ids", (id) => attempt(() => itemOf({ type, id })));
     const names = listOf(counters, "counters", textOf).map(fold);
@@ -67,7 +69,7 @@ export function useReactions(type, ids, counters, options = {}) {
         const [items, names] = JSON.parse(wanted);
         const entries = new Map();
         const render = () => setState({ entries });
-        const views = names.map((counterName) => ({ counterName, render }));
+        const views = names.map((counterName) => ({ counterName, likers, render }));
         for (const item of items)
             for (const view of views)
                 entries.set(keyOf(item), seed(page.add(item, view), latest.current));
@@ -77,7 +79,7 @@ export function useReactions(type, ids, counters, options = {}) {
                 for (const view of views)
                     page.remove(entry, view);
         };
-    }, [page, wanted]);
+    }, [page, wanted, likers]);
     const each = (value) => Object.fromEntries(counters.map((counter) => [counter, value(fold(counter))]));
     // An expired token only means that the visitor is signed out. If the token route fails, that is unknown.
     const pageError = page?.readError ?? (page?.tokenError?.code === "token_expired" ? undefined : page?.tokenError);
@@ -97,6 +99,7 @@ export function useReactions(type, ids, counters, options = {}) {
             counts: each((counter) => entry?.count(counter)),
             mine: each((counter) => (entry ? entry.isOn(counter) : false)),
             mineUnknown,
+            ...(likers && { likers: entry?.likers(likers) }),
             locked: entry?.locked ?? false,
             signedOut,
             error: errors.find(Boolean) ?? (mineUnknown ? outage : undefined),

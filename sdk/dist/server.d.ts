@@ -1,41 +1,18 @@
-import { type Change, type Changes, type History, type HistoryOptions, type Item, type ItemReactions, LikeError, type ReadOptions, type Token, type Top, type TopOptions, type Viewed, type ViewOptions, type Written } from "./protocol.js";
-export type { Change, Changes, History, HistoryOptions, Item, ItemReactions, ReadOptions, Top, TopOptions, Viewed, ViewOptions, Written, } from "./protocol.js";
+import { type Options, type Viewer } from "./connection.js";
+import { type LikedItem, type LikedOptions, type Liker, type ListOptions, type ListPage } from "./lists.js";
+import { type BlockOp, type FollowOp, type ItemOp, type ItemSettings, type LikeOp, type Stored } from "./operations.js";
+import { type Change, type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type ItemReactions, LikeError, type ReadOptions, type ShareOptions, type Top, type TopOptions, type Totals, type Viewed, type ViewOptions, type Written } from "./protocol.js";
+import { type Outcome } from "./viewbatch.js";
+export type { Options } from "./connection.js";
+export type { LikedItem, LikedOptions, Liker, ListOptions, ListPage } from "./lists.js";
+export type { BlockOp, FollowOp, ItemOp, ItemSettings, LikeOp, Stored } from "./operations.js";
+export type { Change, Changes, FollowedLikers, History, HistoryOptions, Item, ItemReactions, ReadOptions, ShareOptions, Top, TopOptions, Totals, Viewed, ViewOptions, Written, } from "./protocol.js";
 export { verifyWebhook } from "./signing.js";
+export type { Outcome } from "./viewbatch.js";
 export { LikeError };
-export interface Options {
-    url: string;
-    /** The 32 bytes of the file `secret` in the server's data folder, or their text. Default: LIKECTL_SECRET. */
-    secret?: Uint8Array | string;
-    /** A service token, instead of the secret. `signToken` then does not work. */
-    token?: Token;
-    /** The server's auth.issuer and auth.audience, if you changed them. */
-    issuer?: string;
-    audience?: string;
-}
-/** Omitted settings keep their value. */
-export interface ItemSettings {
-    owner?: string;
-    /** The API's name for `owner`. */
-    owner_id?: string;
-    visibility?: "public" | "followers" | "private";
-    state?: "live" | "hidden" | "deleted";
-    counts?: "shown" | "hidden";
-    /** The category, thread or community, for top lists. "" removes it. */
-    topic?: string;
-    /** A locked item stays visible, and refuses new reactions with 403. */
-    locked?: boolean;
-}
 export interface PageOptions extends ReadOptions {
     /** Returns within so many milliseconds. In an outage, each item then has an `error` instead of counts. */
     within?: number;
-}
-export interface Liker {
-    user_id: string;
-    liked_at: string | null;
-}
-export interface ListOptions {
-    counter?: string;
-    order?: "latest";
 }
 export interface ChangesOptions {
     /** Only the changes of these counters or groups. */
@@ -44,11 +21,9 @@ export interface ChangesOptions {
     signal?: AbortSignal;
     onRetry?: (error: LikeError) => void;
 }
-/** The user whose view a read returns, or undefined for a visitor who is signed out. */
-type Viewer = string | null | undefined;
 /**
- * Calls likectl for any user. Failed calls throw a LikeError, and are not retried. `reactions` and `likers` include this
- * object's own likes and unlikes at every tier, so share one.
+ * Calls likectl for any user. Failed calls throw a LikeError, and are not retried. `reactions` and the lists include this
+ * object's own calls of `like` and `unlike` at every tier, so share one.
  */
 export declare class Likes {
     #private;
@@ -64,12 +39,27 @@ export declare class Likes {
      * safe to repeat.
      */
     views(viewer: Viewer, items: Item[], options?: ViewOptions): Promise<Viewed[]>;
+    /** Counts a user's share of an item. With `eventId` it is safe to repeat. */
+    share(user: string, item: Item, options?: ShareOptions): Promise<Written>;
     /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
     reactions(viewer: Viewer, items: Item[], counters?: string[], options?: PageOptions): Promise<ItemReactions[]>;
     /** Lists the likers whom a signed-in viewer may see. It throws `hidden` if the list is closed to them. */
     likers(viewer: string, item: Item, options?: ListOptions): AsyncGenerator<Liker>;
+    /** Returns one page of `likers`, with the cursor of the next. */
+    likersPage(viewer: string, item: Item, options?: ListOptions): Promise<ListPage<Liker>>;
     /** Lists an item's likers, also of a private item or a closed list. */
     allLikers(item: Item, options?: ListOptions): AsyncGenerator<Liker>;
+    /** Returns, for each of up to 50 items, up to three likers whom the viewer follows. */
+    followedLikers(viewer: Viewer, type: string, ids: string[], counter?: string): Promise<FollowedLikers>;
+    /**
+     * Lists the items that a user likes, including the private ones that they may see. Before you show the list to
+     * another viewer, drop the items that `reactions` does not find for them.
+     */
+    liked(user: string, options?: LikedOptions): AsyncGenerator<LikedItem>;
+    /** Returns one page of `liked`, with the cursor of the next. */
+    likedPage(user: string, options?: LikedOptions): Promise<ListPage<LikedItem>>;
+    /** Returns how many reactions a user has given and received. From tier 3 on, they can lack the latest writes. */
+    totals(user: string): Promise<Totals>;
     top(viewer: Viewer, type: string, options?: TopOptions): Promise<Top["items"]>;
     history(viewer: Viewer, item: Item, options?: HistoryOptions): Promise<History["days"]>;
     /**
@@ -77,13 +67,23 @@ export declare class Likes {
      * empty one. It retries during an outage, and ends within a few seconds of `signal`.
      */
     changes(cursor?: string, options?: ChangesOptions): AsyncGenerator<Changes>;
-    /** An unknown setting is an error: ignoring a misspelled `visibility` would leave the item public. */
     setItem(item: Item, settings: ItemSettings): Promise<void>;
     deleteItem(item: Item): Promise<void>;
     block(blocker: string, blocked: string): Promise<void>;
     unblock(blocker: string, blocked: string): Promise<void>;
     follow(follower: string, followee: string): Promise<void>;
     unfollow(follower: string, followee: string): Promise<void>;
+    /**
+     * Adds or removes up to 1000 reactions in one request, and returns their outcomes in order. Each can fail alone, but a
+     * malformed one fails the call. From tier 2 on, a read may lack them for a few seconds.
+     */
+    setLikes(ops: LikeOp[]): Promise<Outcome[]>;
+    /** Changes the settings of up to 1000 items in one request. */
+    setItems(ops: ItemOp[]): Promise<Stored>;
+    /** Adds or removes up to 1000 blocks in one request. */
+    setBlocks(ops: BlockOp[]): Promise<Stored>;
+    /** Adds or removes up to 1000 follows in one request. */
+    setFollows(ops: FollowOp[]): Promise<Stored>;
     /** Erases a user for good, waits until that is done, and returns the signed receipt. It needs erase.api. */
     erase(user: string): Promise<object>;
 }

@@ -10,6 +10,8 @@ export declare class Versions {
     addAccepted(user: string, item: Item, tokens: string[]): void;
     /** Returns the tokens for a request about some items: the viewer's own first, and then the newest of other users. */
     forRead(viewer: string | undefined, items: Item[]): string[];
+    /** Returns the tokens of a user's newest writes to any item. */
+    forUser(user: string): string[];
 }
 /** Returns the tokens in the response to a write. The write's own comes last. */
 export declare const tokensIn: (headers: Headers) => string[];

@@ -9,8 +9,8 @@ const maxKept = 10_000;
  */
 const maxSharedReads = 1000;
 const period = 10_000;
-/** Names one user's writes to an item, or without a user those of all users. */
-const listOf = (user, item) => JSON.stringify([user, item.type, item.id]);
+/** Names one user's writes to an item. No user stands for all users, and no item for all items. */
+const listOf = (user, item) => JSON.stringify([user, item?.type, item?.id]);
 /** The tokens of a client's recent likes and unlikes. */
 export class Versions {
     keepFor;
@@ -25,11 +25,11 @@ export class Versions {
         this.keepFor = keepFor;
     }
     add(user, item, tokens) {
-        this.#keep(tokens, [listOf(user, item), listOf(undefined, item)]);
+        this.#keep(tokens, [listOf(user, item), listOf(user), listOf(undefined, item)]);
     }
     /** Keeps the tokens of a 202 for its user alone. Other viewers' reads would wait in vain while the outage lasts. */
     addAccepted(user, item, tokens) {
-        this.#keep(tokens, [listOf(user, item)]);
+        this.#keep(tokens, [listOf(user, item), listOf(user)]);
     }
     #keep(tokens, lists) {
         for (const token of tokens) {
@@ -60,6 +60,11 @@ export class Versions {
         if (tokens.length > own.length)
             this.#sharedReads++;
         return tokens;
+    }
+    /** Returns the tokens of a user's newest writes to any item. */
+    forUser(user) {
+        this.#forgetOld();
+        return this.#newest(user, [undefined]);
     }
     #newest(user, items) {
         const found = items.flatMap((item) => this.#lists.get(listOf(user, item))?.slice(-maxSent) ?? []);
@@ -103,31 +108,43 @@ export async function readIncluding(tokens, read) {
 export function reactionsIncluding(tokens, items, read) {
     return readIncluding(tokens, async (sent) => {
         const first = await read(items, sent);
-        const failed = sent.length > 0 ? items.filter((item) => isUnavailable(first, keyOf(item))) : [];
-        if (failed.length === 0)
+        if (sent.length === 0)
             return first;
-        const second = await read(failed, []).catch(() => undefined); // the items then keep their errors
-        return second ? replaced(first, new Set(failed.map(keyOf)), second) : first;
+        const failed = new Set(items.map(keyOf).filter((key) => isUnavailable(first, key)));
+        const again = items.filter((item) => failed.has(keyOf(item)) || first.likers_unknown?.includes(keyOf(item)));
+        if (again.length === 0)
+            return first;
+        const second = await read(again, []).catch(() => undefined); // the items then keep their errors
+        return second ? replaced(first, failed, second) : first;
     });
 }
 function isUnavailable({ errors, mine_unknown }, key) {
     const code = errors?.[key]?.error;
     return code ? code !== "not_found" && code !== "invalid" : Boolean(mine_unknown?.includes(key));
 }
-/** Returns the first response, with the given items from the second. */
+/**
+ * Returns the first response, with the given items and the unknown likers from the second. An item that lacked only its
+ * likers keeps its first counts, which include the client's writes.
+ */
 function replaced(first, keys, second) {
-    const record = (old = {}, newer = {}) => ({
-        ...Object.fromEntries(Object.entries(old).filter(([key]) => !keys.has(key))),
-        ...newer,
-    });
-    const list = (old = [], newer = []) => [...old.filter((key) => !keys.has(key)), ...newer];
+    const record = (old = {}, newer = {}) => Object.fromEntries([
+        ...Object.entries(old).filter(([key]) => !keys.has(key)),
+        ...Object.entries(newer).filter(([key]) => keys.has(key)),
+    ]);
+    const list = (old = [], newer = []) => [
+        ...old.filter((key) => !keys.has(key)),
+        ...newer.filter((key) => keys.has(key)),
+    ];
     const all = { ...first, counts: record(first.counts, second.counts) };
     if (first.mine)
         all.mine = record(first.mine, second.mine);
     all.errors = record(first.errors, second.errors);
     all.mine_unknown = list(first.mine_unknown, second.mine_unknown);
     all.locked = list(first.locked, second.locked);
-    for (const name of ["errors", "mine_unknown", "locked"]) {
+    if (first.likers || second.likers)
+        all.likers = { ...record(first.likers), ...second.likers };
+    all.likers_unknown = list(first.likers_unknown, second.likers_unknown).filter((key) => !all.likers?.[key]);
+    for (const name of ["errors", "mine_unknown", "locked", "likers_unknown"]) {
         if (Object.keys(all[name] ?? {}).length === 0)
             delete all[name]; // as the server does
     }

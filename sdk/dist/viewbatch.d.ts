@@ -12,7 +12,17 @@ export declare function viewsQuery(items: unknown, options: ViewOptions): {
 };
 type Query = ReturnType<typeof viewsQuery>;
 type Post = <T>(route: string, fields: object) => Promise<T>;
+/** The outcome of one of several writes. */
 export type Outcome = Omit<Viewed, "item">;
+interface Answer {
+    count?: number;
+    hidden?: true;
+    error?: string;
+    detail?: string;
+}
+export declare const outcomesOf: ({ results }: {
+    results: Answer[];
+}) => Outcome[];
 export declare const failedWith: ({ code, message }: LikeError) => Outcome;
 /** Returns an outcome for each item. */
 export declare function sendViews(query: Query, post: Post): Promise<Outcome[]>;

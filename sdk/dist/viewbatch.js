@@ -23,11 +23,11 @@ function outcomeOf({ count, hidden, error, detail = "" }) {
         return { error: { error, detail } };
     return hidden ? { hidden } : count === undefined ? {} : { count };
 }
+export const outcomesOf = ({ results }) => results.map(outcomeOf);
 export const failedWith = ({ code, message }) => ({ error: { error: code, detail: message } });
 /** Returns an outcome for each item. */
 export async function sendViews(query, post) {
     if (query.items.length === 0)
         return [];
-    const { results } = await post("views", query);
-    return results.map(outcomeOf);
+    return outcomesOf(await post("views", query));
 }

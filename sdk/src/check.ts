@@ -1,5 +1,5 @@
 // Checks of the SDK's arguments. JavaScript turns any value into text, so a mistake would otherwise become an id.
-import { type Item, LikeError } from "./protocol.js";
+import { type Item, LikeError, maxLikers } from "./protocol.js";
 
 export const invalid = (detail: string) => new LikeError(400, "invalid", `${detail}; nothing was sent`);
 
@@ -37,7 +37,7 @@ export function textOf(value: unknown, name: string): string {
 /** Returns a user's id. Sessions often have 0 or false for a visitor who is signed out, so those are no ids. */
 export const userOf = (value: unknown, name = "user") => textOf(value || undefined, name);
 
-function objectOf(value: unknown, name: string, want: string): Record<string, unknown> {
+export function objectOf(value: unknown, name: string, want: string): Record<string, unknown> {
   if (!value || typeof value !== "object" || Array.isArray(value) || isPromise(value)) throw wrong(name, want, value);
   return value as Record<string, unknown>;
 }
@@ -60,10 +60,21 @@ export function wire(item: unknown, name?: string) {
   return { item_type: type, item_id: id };
 }
 
+/** Checks the option `likers`. It returns undefined for 0, because an older server refuses the field. */
+export function likersOf(value: unknown): number | undefined {
+  if (value === undefined || value === 0) return undefined;
+  if (typeof value !== "number") throw wrong("likers", "a number", value);
+  if (!Number.isInteger(value) || value < 0 || value > maxLikers) {
+    throw invalid(`likers is ${value}, but must be a whole number from 0 to ${maxLikers}`);
+  }
+  return value;
+}
+
 /** Returns the API's fields for a read of several items. */
-export const query = (items: unknown, counters?: unknown) => ({
+export const query = (items: unknown, counters?: unknown, likers?: number) => ({
   items: listOf(items, "items", wire),
   counter_types: counters ? listOf(counters, "counters", textOf) : undefined,
+  likers,
 });
 
 const warned = new Set<string>();
@@ -100,5 +111,16 @@ export function topParameters(type: unknown, options: unknown, local?: string[])
 
 export const historyParameters = (item: unknown, options: unknown) => ({
   ...parametersOf("history", options, ["counter", "days", "user_id"]),
+  ...wire(item),
+});
+
+export const followedParameters = (type: unknown, ids: unknown, counter: unknown) => ({
+  item_type: textOf(type, "type"),
+  item_ids: listOf(ids, "ids", textOf),
+  counter: textOf(counter, "counter"),
+});
+
+export const shareFields = (item: unknown, options: unknown) => ({
+  event_id: parametersOf("share", options, ["eventId"]).eventId,
   ...wire(item),
 });

@@ -1,17 +1,32 @@
 import {
   checkOptions,
+  followedParameters,
   historyParameters,
   isPromise,
   itemOf,
+  likersOf,
   listOf,
   parametersOf,
   query,
+  shareFields,
   textOf,
   topParameters,
   wire,
   wrong,
 } from "./check.js";
 import { session } from "./lifecycle.js";
+import {
+  type Get,
+  type LikedItem,
+  type LikedOptions,
+  type Liker,
+  type ListOptions,
+  type ListPage,
+  likedList,
+  likedParameters,
+  likersList,
+  likersParameters,
+} from "./lists.js";
 import {
   type Changes,
   type FollowedLikers,
@@ -23,6 +38,7 @@ import {
   preferLenient,
   type Reactions,
   type ReadOptions,
+  type ShareOptions,
   type Token,
   type Top,
   type TopOptions,
@@ -109,13 +125,19 @@ export class Client {
     return items.map((item, i) => ({ item, ...outcomes[i] }));
   }
 
+  /** Counts the visitor's share of an item. With `eventId` it is safe to repeat. */
+  async share(item: Item, options: ShareOptions = {}): Promise<Written> {
+    return this.#call("POST", "share", shareFields(item, options));
+  }
+
   /** Returns the counts of up to 500 items, and the visitor's own reactions. */
   async reactions(items: Item[], counters?: string[], options: ReadOptions = {}): Promise<Reactions> {
-    checkOptions("reactions", options, ["lenient"]);
+    checkOptions("reactions", options, ["lenient", "likers"]);
+    const likers = likersOf(options.likers);
     const all = listOf(items, "items", itemOf);
     const read = (headers = {}) =>
       reactionsIncluding(this.#versions.forRead(visitor, all), all, (some, tokens) =>
-        this.#call("POST", "reactions", query(some, counters), { ...headers, ...minVersion(tokens) }),
+        this.#call("POST", "reactions", query(some, counters, likers), { ...headers, ...minVersion(tokens) }),
       );
     if (!options.lenient || Date.now() < this.#strictUntil) return read();
     try {
@@ -141,8 +163,19 @@ export class Client {
 
   /** Returns, for each of up to 50 items, up to three likers whom the visitor follows. */
   async followedLikers(type: string, ids: string[], counter = "likes"): Promise<FollowedLikers> {
-    const items = { item_type: textOf(type, "type"), item_ids: listOf(ids, "ids", textOf) };
-    return this.#call("GET", "followed_likers", { ...items, counter: textOf(counter, "counter") });
+    return this.#call("GET", "followed_likers", followedParameters(type, ids, counter));
+  }
+
+  /** Returns a page of the likers whom the visitor may see. It throws `hidden` if the list is closed to them. */
+  async likersPage(item: Item, options: ListOptions = {}): Promise<ListPage<Liker>> {
+    const tokens = () => this.#versions.forRead(visitor, [itemOf(item)]);
+    return likersList(likersParameters(item, options), this.#get, tokens).page();
+  }
+
+  /** Returns a page of the items that the visitor likes. */
+  async likedPage(options: LikedOptions = {}): Promise<ListPage<LikedItem>> {
+    const tokens = () => this.#versions.forUser(visitor);
+    return likedList(likedParameters(options), this.#get, tokens).page();
   }
 
   /** Returns the next changes, waiting up to `wait` seconds for one. It needs a service token, so call it on a server. */
@@ -170,6 +203,8 @@ export class Client {
   remember(item: Item, version: string) {
     this.#versions.add(visitor, itemOf(item), [version]);
   }
+
+  readonly #get: Get = (route, fields, headers) => this.#call("GET", route, fields, headers);
 
   async #call<T>(method: string, route: string, fields: object, more = {}): Promise<T> {
     const headers = headersWith(await this.token(), more);

@@ -11,6 +11,8 @@ export interface View {
   readonly counterName: string;
   /** Undefined for a view that has no element. */
   readonly onScreen?: boolean;
+  /** How many of the latest likers it shows. */
+  readonly likers?: number;
   render(): void;
 }
 
@@ -57,6 +59,10 @@ export class Entry {
   locked = false;
 
   #counts: Counts = {};
+  /** The latest likers. Undefined until they are read, and if the visitor may not list them. */
+  #likers: string[] | undefined;
+  /** Set from the visitor's like or unlike until a read of the likers is sure to include it. */
+  #likersChanged = false;
   readonly #mine = new Mine();
   readonly #wanted = new Map<string, boolean>();
   /** When each counter was last decided by a click in this window. */
@@ -90,6 +96,22 @@ export class Entry {
   /** Whether an outage hides some of the visitor's own reactions. */
   get mineUnknown(): boolean {
     return !this.#mine.complete;
+  }
+
+  /** The most likers that a view shows. */
+  get likersWanted(): number {
+    return Math.max(0, ...[...this.views].map((view) => view.likers ?? 0));
+  }
+
+  /** Returns up to `limit` likers. They never outnumber the count, which changes before they are read again. */
+  likers(limit: number): string[] | undefined {
+    if (this.state !== "ready" || this.#counts.hidden) return undefined;
+    return this.#likers?.slice(0, Math.min(limit, this.count("likes") ?? limit));
+  }
+
+  /** Takes the likers of a read. Call `loaded` afterwards, which renders them. */
+  setLikers(likers: string[] | undefined) {
+    this.#likers = likers;
   }
 
   /** Undefined while an outage hides the visitor's reaction. */
@@ -192,7 +214,9 @@ export class Entry {
     const live = Object.entries(this.#live ?? {});
     this.#held = false;
     this.#live = undefined;
-    if (live.some(([counter, count]) => count !== this.#counts[counter])) this.host.load(this);
+    const differs = live.some(([counter, count]) => count !== this.#counts[counter]);
+    if (differs || this.#likersChanged) this.host.load(this);
+    this.#likersChanged = false;
   }
 
   #rivals(counter: string): string[] {
@@ -235,7 +259,7 @@ export class Entry {
     this.writes++;
     this.hold();
     this.render();
-    if (doubt) this.host.load(this); // it may have been applied all the same
+    if (doubt || this.#likersChanged) this.host.load(this); // a failed write may have been applied all the same
   }
 
   #fail({ counter, on }: Click, error: LikeError) {
@@ -309,11 +333,23 @@ export class Entry {
     if (typeof n === "number") this.#counts[counter] = n + step(this.#mine.get(counter), on);
     this.#mine.confirm(counter, on);
     this.#unsure.delete(counter);
+    if (counter === "likes" && this.likersWanted > 0) this.#likersChanged = true;
   }
 
   #showLive() {
+    const before = this.#counts.likes;
     this.#counts = merge(this.#counts, this.#live);
+    if (this.#outdatesLikers(before, this.#counts.likes)) this.host.load(this);
     this.render();
+  }
+
+  /**
+   * Whether a change of the live count calls for a read of the likers. It does only while they are too few to fill a
+   * view, or every like of a popular item would cause a read by each of its viewers.
+   */
+  #outdatesLikers(before: Counts[string] | undefined, after: Counts[string] | undefined): boolean {
+    if (before === after || !this.host.signedIn) return false;
+    return Math.min(Number(before ?? 0), Number(after ?? 0)) < this.likersWanted;
   }
 
   render() {

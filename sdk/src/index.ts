@@ -9,6 +9,7 @@ import { LikeError, type Token } from "./protocol.js";
 import { tokenFrom } from "./token.js";
 import { LikeViews } from "./views.js";
 
+export type { LikedItem, LikedOptions, Liker, ListOptions, ListPage } from "./lists.js";
 export type {
   Change,
   Changes,
@@ -19,6 +20,7 @@ export type {
   Item,
   Reactions,
   ReadOptions,
+  ShareOptions,
   Token,
   Top,
   TopOptions,

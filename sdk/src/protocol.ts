@@ -23,6 +23,10 @@ export interface Reactions extends Update {
   mine_unknown?: string[];
   /** The items that take no new reactions, as `type:id`. */
   locked?: string[];
+  /** With `likers`: user ids by `type:id`, newest first. An item has no entry if the viewer may not list its likers. */
+  likers?: Record<string, string[]>;
+  /** The items that have counts but no entry in `likers`, because of an outage. */
+  likers_unknown?: string[];
   groups: Record<string, string>;
   /** What each counter adds to the score of its group. */
   weights?: Record<string, number>;
@@ -31,6 +35,8 @@ export interface Reactions extends Update {
 export interface ReadOptions {
   /** Returns the counts during an outage even if none of the viewer's own reactions are known. */
   lenient?: boolean;
+  /** How many of each item's latest likers to read, up to 3. They are those of the counter `likes`. */
+  likers?: number;
 }
 
 /** One item in the result of the server entry's `reactions`. */
@@ -44,6 +50,10 @@ export interface ItemReactions {
   hidden: boolean;
   /** Present if the item takes no new reactions. */
   locked?: true;
+  /** With `likers`: user ids, newest first. Absent if the viewer may not list them, for example while signed out. */
+  likers?: string[];
+  /** Present if an outage hides the likers. It does not set `error`. */
+  likersUnknown?: true;
   /** `not_found` if the viewer may not see the item. */
   error?: { error: string; detail: string };
 }
@@ -57,6 +67,11 @@ export interface ViewOptions {
   /** `views`, or a configured tally. */
   counter?: string;
   /** A UUID. Each item counts it once, so the call is then safe to repeat. */
+  eventId?: string;
+}
+
+export interface ShareOptions {
+  /** A UUID. The item counts it once, so the call is then safe to repeat. */
   eventId?: string;
 }
 
@@ -102,6 +117,17 @@ export interface FollowedLikers {
   /** User ids by item id. */
   likers: Record<string, string[]>;
   partial: boolean;
+}
+
+/** A user's sums by counter. */
+export interface Totals {
+  user_id: string;
+  /** The user's likes, saves and other reactions, except those of hidden and deleted items. */
+  given: Record<string, number>;
+  /** The counts of the user's live items, except those with hidden counts. */
+  received: Record<string, number>;
+  /** The hidden counts. Show them only to this user. */
+  received_hidden: Record<string, number>;
 }
 
 export interface Change {
@@ -163,6 +189,9 @@ export const foldKeys = <T>(byCounter: Record<string, T>): Record<string, T> =>
 
 /** The most items in one request or stream. */
 export const maxItems = 500;
+
+/** The most likers of an item in a feed. */
+export const maxLikers = 3;
 
 /** The most views in one request. */
 export const maxViews = 100;

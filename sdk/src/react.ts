@@ -1,6 +1,6 @@
 // The entry point likectl/react: hooks, and the elements' types for JSX.
 import { type DetailedHTMLProps, type HTMLAttributes, useEffect, useRef, useState } from "react";
-import { checkOptions, itemOf, listOf, textOf, topParameters, wrong } from "./check.js";
+import { checkOptions, itemOf, likersOf, listOf, textOf, topParameters, wrong } from "./check.js";
 import { page as currentPage, pageListeners } from "./current.js";
 import { Entry, type Host } from "./entry.js";
 import type { LikeButton, LikeViews } from "./index.js";
@@ -73,6 +73,11 @@ export interface ItemReactions<Counter extends string = string> {
    * and `error` is set. `counts` is valid, and `toggle` sets an unknown reaction.
    */
   mineUnknown?: boolean;
+  /**
+   * With the option `likers`: the ids of the latest likers, newest first. Undefined until they are loaded, and if the
+   * visitor may not list them. They follow the visitor's own like once the server has confirmed it.
+   */
+  likers?: string[];
   /** True if the item takes no new reactions. `toggle` then only removes them. */
   locked: boolean;
   /** True once it is known that the visitor has no valid token. Ask them to sign in. */
@@ -86,6 +91,8 @@ export interface ItemReactions<Counter extends string = string> {
 export interface ReactionsOptions {
   /** The result of `reactions` in likectl/server. It is shown, also on the server, until the browser has its own. */
   initial?: readonly Rendered[];
+  /** How many of each item's latest likers to read, up to 3. They are those of the counter `likes`. */
+  likers?: number;
 }
 
 /** Gives an entry that has not loaded yet the result of server-side rendering. */
@@ -93,6 +100,7 @@ function seed(entry: Entry, initial: readonly Rendered[]): Entry {
   const known = entry.state === "loading" && initial.find(({ item }) => keyOf(itemOf(item)) === keyOf(entry.item));
   if (!known) return entry;
   const counts = known.hidden ? { hidden: true as const } : foldKeys(known.counts);
+  entry.setLikers(known.likers);
   if (known.mineUnknown) entry.loaded(counts, "unknown", known.locked);
   else if (!known.error) entry.loaded(counts, known.mine.map(fold), known.locked);
   else if (known.error.error === "not_found") entry.unavailable();
@@ -112,7 +120,8 @@ export function useReactions<const Counter extends string>(
   counters: readonly Counter[],
   options: ReactionsOptions = {},
 ): ItemReactions<Counter>[] {
-  checkOptions("useReactions", options, ["initial"]);
+  checkOptions("useReactions", options, ["initial", "likers"]);
+  const likers = likersOf(options.likers);
   const initial = listOf(options.initial ?? [], "initial", (one) => one as Rendered);
   const items = listOf(ids, "ids", (id) => attempt(() => itemOf({ type, id })));
   const names = listOf(counters, "counters", textOf).map(fold);
@@ -129,14 +138,14 @@ export function useReactions<const Counter extends string>(
     const [items, names]: [Item[], string[]] = JSON.parse(wanted);
     const entries = new Map<string, Entry>();
     const render = () => setState({ entries });
-    const views = names.map((counterName) => ({ counterName, render }));
+    const views = names.map((counterName) => ({ counterName, likers, render }));
     for (const item of items)
       for (const view of views) entries.set(keyOf(item), seed(page.add(item, view), latest.current));
     render();
     return () => {
       for (const entry of entries.values()) for (const view of views) page.remove(entry, view);
     };
-  }, [page, wanted]);
+  }, [page, wanted, likers]);
 
   const each = <T>(value: (counter: string) => T) =>
     Object.fromEntries(counters.map((counter) => [counter, value(fold(counter))])) as Record<Counter, T>;
@@ -159,6 +168,7 @@ export function useReactions<const Counter extends string>(
       counts: each((counter) => entry?.count(counter)),
       mine: each((counter) => (entry ? entry.isOn(counter) : false)) as Record<Counter, boolean>,
       mineUnknown,
+      ...(likers && { likers: entry?.likers(likers) }),
       locked: entry?.locked ?? false,
       signedOut,
       error: errors.find(Boolean) ?? (mineUnknown ? outage : undefined),

@@ -1,105 +1,104 @@
 // The entry point likectl/server: the client for your backend. It acts for any user, so never ship it to a browser.
 import {
   checkOptions,
+  followedParameters,
   historyParameters,
   invalid,
-  isPromise,
   itemOf,
+  likersOf,
   listOf,
   parametersOf,
   query,
+  shareFields,
   textOf,
   topParameters,
   userOf,
   wire,
-  wrong,
 } from "./check.js";
+import { Connection, type Options, type Viewer } from "./connection.js";
+import { pageOf } from "./feed.js";
+import {
+  type Get,
+  type LikedItem,
+  type LikedOptions,
+  type Liker,
+  type List,
+  type ListOptions,
+  type ListPage,
+  likedList,
+  likedParameters,
+  likersList,
+  likersParameters,
+} from "./lists.js";
+import {
+  type BlockOp,
+  blockFields,
+  blockOps,
+  type FollowOp,
+  followFields,
+  followOps,
+  type ItemOp,
+  type ItemSettings,
+  itemFields,
+  itemOps,
+  type LikeOp,
+  likeFields,
+  likeOps,
+  type Stored,
+} from "./operations.js";
 import {
   asError,
   backoff,
   type Change,
   type Changes,
-  fold,
+  type FollowedLikers,
   type History,
   type HistoryOptions,
-  headersWith,
   type Item,
   type ItemReactions,
-  keyOf,
   LikeError,
-  mineUnknownError,
   preferLenient,
   type Reactions,
   type ReadOptions,
-  type Token,
+  type ShareOptions,
   type Top,
   type TopOptions,
+  type Totals,
   type Viewed,
   type ViewOptions,
   type Written,
 } from "./protocol.js";
-import { request } from "./request.js";
-import { secretOf, signJwt } from "./signing.js";
-import { resolveToken } from "./token.js";
-import { minVersion, reactionsIncluding, readIncluding, tokensIn, Versions } from "./versions.js";
-import { failedWith, sendViews, viewsQuery } from "./viewbatch.js";
+import { minVersion, reactionsIncluding, tokensIn, Versions } from "./versions.js";
+import { failedWith, type Outcome, outcomesOf, sendViews, viewsQuery } from "./viewbatch.js";
 import { pageWithin } from "./within.js";
 
+export type { Options } from "./connection.js";
+export type { LikedItem, LikedOptions, Liker, ListOptions, ListPage } from "./lists.js";
+export type { BlockOp, FollowOp, ItemOp, ItemSettings, LikeOp, Stored } from "./operations.js";
 export type {
   Change,
   Changes,
+  FollowedLikers,
   History,
   HistoryOptions,
   Item,
   ItemReactions,
   ReadOptions,
+  ShareOptions,
   Top,
   TopOptions,
+  Totals,
   Viewed,
   ViewOptions,
   Written,
 } from "./protocol.js";
 export { verifyWebhook } from "./signing.js";
+export type { Outcome } from "./viewbatch.js";
 export { LikeError };
-
-export interface Options {
-  url: string;
-  /** The 32 bytes of the file `secret` in the server's data folder, or their text. Default: LIKECTL_SECRET. */
-  secret?: Uint8Array | string;
-  /** A service token, instead of the secret. `signToken` then does not work. */
-  token?: Token;
-  /** The server's auth.issuer and auth.audience, if you changed them. */
-  issuer?: string;
-  audience?: string;
-}
-
-/** Omitted settings keep their value. */
-export interface ItemSettings {
-  owner?: string;
-  /** The API's name for `owner`. */
-  owner_id?: string;
-  visibility?: "public" | "followers" | "private";
-  state?: "live" | "hidden" | "deleted";
-  counts?: "shown" | "hidden";
-  /** The category, thread or community, for top lists. "" removes it. */
-  topic?: string;
-  /** A locked item stays visible, and refuses new reactions with 403. */
-  locked?: boolean;
-}
 
 export interface PageOptions extends ReadOptions {
   /** Returns within so many milliseconds. In an outage, each item then has an `error` instead of counts. */
   within?: number;
-}
-
-export interface Liker {
-  user_id: string;
-  liked_at: string | null;
-}
-
-export interface ListOptions {
-  counter?: string;
-  order?: "latest";
 }
 
 export interface ChangesOptions {
@@ -110,40 +109,24 @@ export interface ChangesOptions {
   onRetry?: (error: LikeError) => void;
 }
 
-/** The user whose view a read returns, or undefined for a visitor who is signed out. */
-type Viewer = string | null | undefined;
-
-const environment = () => (globalThis as { process?: { env?: Record<string, string | undefined> } }).process?.env;
-
-function unknownMine(): Pick<ItemReactions, "mineUnknown" | "error"> {
-  const { code, message } = mineUnknownError();
-  return { mineUnknown: true, error: { error: code, detail: message } };
-}
+const userRoute = (user: string) => `users/${encodeURIComponent(userOf(user))}`;
 
 /**
- * Calls likectl for any user. Failed calls throw a LikeError, and are not retried. `reactions` and `likers` include this
- * object's own likes and unlikes at every tier, so share one.
+ * Calls likectl for any user. Failed calls throw a LikeError, and are not retried. `reactions` and the lists include this
+ * object's own calls of `like` and `unlike` at every tier, so share one.
  */
 export class Likes {
-  readonly #options: Options & { secret?: Uint8Array };
+  readonly #api: Connection;
   readonly #versions = new Versions();
 
   constructor(options: Options) {
-    const url = /^https?:\/\//i.test(String(options?.url).trim()) && new URL(options.url).href.replace(/\/$/, "");
-    if (!url) throw new TypeError('new Likes needs the option url, such as {url: "http://127.0.0.1:8080"}');
-    checkOptions("Likes", options, ["url", "secret", "token", "issuer", "audience"]);
-    const secret = options.secret || (options.token ? undefined : environment()?.LIKECTL_SECRET);
-    if (!secret && !options.token) {
-      throw new TypeError("new Likes needs the option secret or token, or the environment variable LIKECTL_SECRET");
-    }
-    const name = options.secret ? "the option secret" : "LIKECTL_SECRET";
-    this.#options = { ...options, url, secret: secret ? secretOf(secret, name) : undefined };
+    this.#api = new Connection(options);
   }
 
   /** Returns a token for a user's browser or app. */
   async signToken(user: string, seconds = 900): Promise<string> {
     if (!Number.isFinite(Number(seconds ?? Number.NaN))) throw invalid("seconds must be a number, such as 900");
-    return this.#sign(userOf(user), "user", Number(seconds));
+    return this.#api.sign(userOf(user), "user", Number(seconds));
   }
 
   like(user: string, item: Item, counter = "likes"): Promise<Written> {
@@ -157,7 +140,7 @@ export class Likes {
   /** Counts a view. It is not safe to repeat. */
   async view(viewer: Viewer, item: Item): Promise<Written> {
     try {
-      return await this.#as(viewer, "POST", "view", wire(item));
+      return await this.#api.as(viewer, "POST", "view", wire(item));
     } catch (error) {
       if (viewer || !(error instanceof LikeError && error.status === 429)) throw error;
     }
@@ -166,7 +149,7 @@ export class Likes {
     const [seen] = await this.reactions(undefined, [item], ["views"]);
     if (seen?.error)
       throw new LikeError(seen.error.error === "not_found" ? 404 : 503, seen.error.error, seen.error.detail);
-    const written = await this.#call<Written>("POST", "view", wire(item));
+    const written = await this.#api.call<Written>("POST", "view", wire(item));
     return seen?.hidden ? { hidden: true } : written;
   }
 
@@ -176,7 +159,7 @@ export class Likes {
    */
   async views(viewer: Viewer, items: Item[], options: ViewOptions = {}): Promise<Viewed[]> {
     const fields = viewsQuery(items, options);
-    const post = <T>(route: string, body: object) => this.#as<T>(viewer, "POST", route, body);
+    const post = <T>(route: string, body: object) => this.#api.as<T>(viewer, "POST", route, body);
     const outcomes = await sendViews(fields, post).catch((error) => {
       if (viewer || !(error instanceof LikeError && error.status === 429)) throw error;
       return items.map(() => failedWith(error));
@@ -193,7 +176,7 @@ export class Likes {
     const page = await this.reactions(undefined, items, [fields.counter]).catch(() => []);
     const visible = page.filter(({ error }) => !error);
     const query = { ...fields, items: visible.map(({ item }) => wire(item)) };
-    const post = <T>(route: string, body: object) => this.#call<T>("POST", route, body);
+    const post = <T>(route: string, body: object) => this.#api.call<T>("POST", route, body);
     const counted = await sendViews(query, post).catch((error) => visible.map(() => failedWith(asError(error))));
     for (const [i, viewed] of limited.entries()) {
       const seen = page[i];
@@ -204,6 +187,11 @@ export class Likes {
     }
   }
 
+  /** Counts a user's share of an item. With `eventId` it is safe to repeat. */
+  async share(user: string, item: Item, options: ShareOptions = {}): Promise<Written> {
+    return this.#api.call("POST", "share", { ...shareFields(item, options), user_id: userOf(user) });
+  }
+
   /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
   async reactions(
     viewer: Viewer,
@@ -211,56 +199,71 @@ export class Likes {
     counters?: string[],
     options: PageOptions = {},
   ): Promise<ItemReactions[]> {
-    checkOptions("reactions", options, ["lenient", "within"]);
+    checkOptions("reactions", options, ["lenient", "within", "likers"]);
+    const likers = likersOf(options.likers);
     if (options.within !== undefined) {
-      return pageWithin(options.within, items, () => this.reactions(viewer, items, counters, { lenient: true }));
+      const read = () => this.reactions(viewer, items, counters, { lenient: true, likers });
+      return pageWithin(options.within, items, read);
     }
     const fields = query(items, counters);
     if (items.length === 0) return [];
     const all = listOf(items, "items", itemOf);
     const recent = this.#versions.forRead(viewer ? userOf(viewer, "viewer") : undefined, all);
     const answer = await reactionsIncluding(recent, all, (some, tokens) =>
-      this.#as<Reactions>(viewer, "POST", "reactions", query(some, counters), {
+      this.#api.as<Reactions>(viewer, "POST", "reactions", query(some, counters, likers), {
         ...preferLenient,
         ...minVersion(tokens),
       }),
     );
-    const spell = (name: string) => fields.counter_types?.find((asked) => fold(asked) === fold(name)) ?? name;
-    const page = items.map((item): ItemReactions => {
-      const key = keyOf(itemOf(item));
-      const { hidden, ...counts } = answer.counts[key] ?? {};
-      return {
-        item,
-        counts: Object.fromEntries(Object.entries(counts).map(([name, n]) => [spell(name), Number(n)])),
-        mine: answer.mine?.[key]?.map(spell) ?? [],
-        hidden: hidden === true,
-        ...(answer.locked?.includes(key) && { locked: true }),
-        error: answer.errors?.[key],
-        ...(answer.mine_unknown?.includes(key) && unknownMine()),
-      };
-    });
-    // Callers rely on a call to fail if all its items do, and would take an empty `mine` for "not liked".
-    const allFailed = page.every(({ error }) => error) && page.some(({ mineUnknown }) => mineUnknown);
-    if (allFailed && !options.lenient) throw mineUnknownError();
-    return page;
+    return pageOf(answer, items, fields.counter_types, options.lenient);
   }
 
   /** Lists the likers whom a signed-in viewer may see. It throws `hidden` if the list is closed to them. */
   async *likers(viewer: string, item: Item, options: ListOptions = {}): AsyncGenerator<Liker> {
-    yield* this.#likers(item, options, userOf(viewer, "viewer"));
+    yield* this.#likers(item, options, userOf(viewer, "viewer")).entries();
+  }
+
+  /** Returns one page of `likers`, with the cursor of the next. */
+  async likersPage(viewer: string, item: Item, options: ListOptions = {}): Promise<ListPage<Liker>> {
+    return this.#likers(item, options, userOf(viewer, "viewer")).page();
   }
 
   /** Lists an item's likers, also of a private item or a closed list. */
-  allLikers(item: Item, options: ListOptions = {}): AsyncGenerator<Liker> {
-    return this.#likers(item, options);
+  async *allLikers(item: Item, options: ListOptions = {}): AsyncGenerator<Liker> {
+    yield* this.#likers(item, options).entries();
+  }
+
+  /** Returns, for each of up to 50 items, up to three likers whom the viewer follows. */
+  async followedLikers(viewer: Viewer, type: string, ids: string[], counter = "likes"): Promise<FollowedLikers> {
+    const fields = followedParameters(type, ids, counter);
+    if (!viewer || ids.length === 0) return { likers: {}, partial: false };
+    return this.#api.as(viewer, "GET", "followed_likers", fields);
+  }
+
+  /**
+   * Lists the items that a user likes, including the private ones that they may see. Before you show the list to
+   * another viewer, drop the items that `reactions` does not find for them.
+   */
+  async *liked(user: string, options: LikedOptions = {}): AsyncGenerator<LikedItem> {
+    yield* this.#liked(user, options).entries();
+  }
+
+  /** Returns one page of `liked`, with the cursor of the next. */
+  async likedPage(user: string, options: LikedOptions = {}): Promise<ListPage<LikedItem>> {
+    return this.#liked(user, options).page();
+  }
+
+  /** Returns how many reactions a user has given and received. From tier 3 on, they can lack the latest writes. */
+  async totals(user: string): Promise<Totals> {
+    return this.#api.call("GET", `${userRoute(user)}/totals`, {});
   }
 
   async top(viewer: Viewer, type: string, options: TopOptions = {}): Promise<Top["items"]> {
-    return (await this.#as<Top>(viewer, "GET", "top", topParameters(type, options))).items;
+    return (await this.#api.as<Top>(viewer, "GET", "top", topParameters(type, options))).items;
   }
 
   async history(viewer: Viewer, item: Item, options: HistoryOptions = {}): Promise<History["days"]> {
-    return (await this.#as<History>(viewer, "GET", "history", historyParameters(item, options))).days;
+    return (await this.#api.as<History>(viewer, "GET", "history", historyParameters(item, options))).days;
   }
 
   /**
@@ -275,7 +278,11 @@ export class Likes {
     if (cursor) cursor = textOf(cursor, "cursor");
     for (let failures = 0; !signal?.aborted; ) {
       try {
-        const page = await this.#call<Changes>("GET", "changes", { ...only, cursor, wait: cursor === "now" ? 0 : 4 });
+        const page = await this.#api.call<Changes>("GET", "changes", {
+          ...only,
+          cursor,
+          wait: cursor === "now" ? 0 : 4,
+        });
         if (page.next_cursor !== cursor) yield page;
         [cursor, failures] = [page.next_cursor, 0];
       } catch (error) {
@@ -286,132 +293,90 @@ export class Likes {
     }
   }
 
-  /** An unknown setting is an error: ignoring a misspelled `visibility` would leave the item public. */
   async setItem(item: Item, settings: ItemSettings): Promise<void> {
-    if (!settings || typeof settings !== "object" || isPromise(settings))
-      throw wrong("settings", "an object", settings);
-    const { owner_id, owner = owner_id, locked, ...rest } = settings;
-    if (locked !== undefined && typeof locked !== "boolean") throw wrong("locked", "true or false", locked);
-    const fields: Record<string, unknown> = { owner_id: owner ? userOf(owner, "owner") : owner, locked };
-    if (owner_id && userOf(owner_id, "owner_id") !== fields.owner_id) throw invalid("owner and owner_id differ");
-    for (const [name, value] of Object.entries(rest)) {
-      if (value === undefined || name === "item_type" || name === "item_id") continue;
-      if (!["visibility", "state", "counts", "topic"].includes(name)) {
-        throw invalid(`setItem has no setting ${name}; it has owner, visibility, state, counts, topic and locked`);
-      }
-      fields[name] = value && textOf(value, name);
-    }
-    await this.#call("PUT", "items", { ...fields, ...wire(item) });
+    await this.#api.call("PUT", "items", itemFields(item, settings));
   }
 
   async deleteItem(item: Item): Promise<void> {
-    await this.#call("DELETE", "items", wire(item));
+    await this.#api.call("DELETE", "items", wire(item));
   }
 
   async block(blocker: string, blocked: string): Promise<void> {
-    await this.#call("PUT", "blocks", {
-      blocker_id: userOf(blocker, "blocker"),
-      blocked_id: userOf(blocked, "blocked"),
-    });
+    await this.#api.call("PUT", "blocks", blockFields(blocker, blocked));
   }
 
   async unblock(blocker: string, blocked: string): Promise<void> {
-    await this.#call("DELETE", "blocks", {
-      blocker_id: userOf(blocker, "blocker"),
-      blocked_id: userOf(blocked, "blocked"),
-    });
+    await this.#api.call("DELETE", "blocks", blockFields(blocker, blocked));
   }
 
   async follow(follower: string, followee: string): Promise<void> {
-    await this.#call("PUT", "follows", {
-      follower_id: userOf(follower, "follower"),
-      followee_id: userOf(followee, "followee"),
-    });
+    await this.#api.call("PUT", "follows", followFields(follower, followee));
   }
 
   async unfollow(follower: string, followee: string): Promise<void> {
-    await this.#call("DELETE", "follows", {
-      follower_id: userOf(follower, "follower"),
-      followee_id: userOf(followee, "followee"),
-    });
+    await this.#api.call("DELETE", "follows", followFields(follower, followee));
+  }
+
+  /**
+   * Adds or removes up to 1000 reactions in one request, and returns their outcomes in order. Each can fail alone, but a
+   * malformed one fails the call. From tier 2 on, a read may lack them for a few seconds.
+   */
+  async setLikes(ops: LikeOp[]): Promise<Outcome[]> {
+    const entries = likeOps(ops);
+    if (entries.length === 0) return [];
+    return outcomesOf(await this.#api.call("POST", "likes:batch", { ops: entries }));
+  }
+
+  /** Changes the settings of up to 1000 items in one request. */
+  async setItems(ops: ItemOp[]): Promise<Stored> {
+    return this.#store("items:batch", itemOps(ops));
+  }
+
+  /** Adds or removes up to 1000 blocks in one request. */
+  async setBlocks(ops: BlockOp[]): Promise<Stored> {
+    return this.#store("blocks:batch", blockOps(ops));
+  }
+
+  /** Adds or removes up to 1000 follows in one request. */
+  async setFollows(ops: FollowOp[]): Promise<Stored> {
+    return this.#store("follows:batch", followOps(ops));
   }
 
   /** Erases a user for good, waits until that is done, and returns the signed receipt. It needs erase.api. */
   async erase(user: string): Promise<object> {
     for (let polls = 0; ; polls++) {
-      const { receipt } = await this.#call<{ receipt?: object }>(
-        "DELETE",
-        `users/${encodeURIComponent(userOf(user))}`,
-        {},
-      );
+      const { receipt } = await this.#api.call<{ receipt?: object }>("DELETE", userRoute(user), {});
       if (receipt) return receipt;
       await new Promise((resolve) => setTimeout(resolve, backoff(Math.min(polls, 2))));
     }
   }
 
   async #set(method: string, user: string, item: Item, counter: string): Promise<Written> {
-    const liker = userOf(user);
-    const liked = itemOf(item);
-    const fields = { user_id: liker, ...wire(liked), counter: textOf(counter, "counter") };
-    const [written, headers] = await this.#sendAsService<Written & { status: string }>(method, "like", fields);
+    const fields = likeFields(user, item, counter);
+    const liker = fields.user_id;
+    const liked = itemOf(fields);
+    const [written, headers] = await this.#api.sendAsService<Written & { status: string }>(method, "like", fields);
     if (written.status === "accepted") this.#versions.addAccepted(liker, liked, tokensIn(headers));
     else this.#versions.add(liker, liked, tokensIn(headers));
     return written;
   }
 
-  async *#likers(item: Item, options: ListOptions, viewer?: string): AsyncGenerator<Liker> {
-    const known = parametersOf("likers", options, ["counter", "order", "limit", "user_id"]);
-    const fields = { ...known, ...wire(item), user_id: viewer ?? known.user_id };
-    type Page = { likers: Liker[]; next_cursor: string; hidden?: true };
-    let cursor: string | undefined;
-    do {
-      const page: Page = await readIncluding(this.#versions.forRead(fields.user_id, [itemOf(item)]), (tokens) =>
-        this.#call<Page>("GET", "likers", { ...fields, cursor }, minVersion(tokens)),
-      );
-      if (page.hidden) throw new LikeError(403, "hidden", "the likers of this item are hidden");
-      yield* page.likers;
-      cursor = page.next_cursor;
-    } while (cursor);
+  async #store(route: string, ops: object[]): Promise<Stored> {
+    if (ops.length === 0) return { changed: 0, erased: [] };
+    return this.#api.call("POST", route, { ops });
   }
 
-  #sign(sub: string, scope: string, seconds: number): Promise<string> {
-    const { secret, issuer = "likectl", audience = "likectl" } = this.#options;
-    if (!secret) throw new TypeError("signToken needs the option secret; a service token cannot sign");
-    return signJwt(secret, { iss: issuer, aud: audience, sub, scope, exp: Math.floor(Date.now() / 1000 + seconds) });
+  /** Without a viewer, the list is the service's. */
+  #likers(item: Item, options: ListOptions, viewer?: string): List<Liker> {
+    const known = likersParameters(item, options);
+    const fields = { ...known, user_id: viewer ?? known.user_id };
+    return likersList(fields, this.#get, () => this.#versions.forRead(fields.user_id, [itemOf(item)]));
   }
 
-  /** Requests for a signed-out visitor carry no token, because a service sees private items. */
-  async #as<T>(viewer: Viewer, method: string, route: string, fields: object, more = {}): Promise<T> {
-    if (viewer) return this.#call(method, route, { ...fields, user_id: userOf(viewer, "viewer") }, more);
-    const [answer] = await this.#send<T>(method, route, fields, headersWith(undefined, more));
-    return answer;
+  #liked(user: string, options: LikedOptions): List<LikedItem> {
+    const fields = { ...likedParameters(options), user_id: userOf(user) };
+    return likedList(fields, this.#get, () => this.#versions.forUser(fields.user_id));
   }
 
-  async #call<T>(method: string, route: string, fields: object, more = {}): Promise<T> {
-    const [answer] = await this.#sendAsService<T>(method, route, fields, more);
-    return answer;
-  }
-
-  async #sendAsService<T>(method: string, route: string, fields: object, more = {}): Promise<[T, Headers]> {
-    const token = this.#options.token || (() => this.#sign("1", "service", 900));
-    try {
-      return await this.#send<T>(method, route, fields, headersWith(await resolveToken(token), more));
-    } catch (error) {
-      if (error instanceof LikeError && error.code.startsWith("token_")) error.message = this.#explainRefusal(error);
-      throw error;
-    }
-  }
-
-  #explainRefusal({ code, message }: LikeError): string {
-    const server = `the server at ${this.#options.url}`;
-    if (this.#options.token) return `${message}; the option token must be a service token of ${server}`;
-    const wrongTime = code === "token_expired" || /\bexp\b/.test(message);
-    if (!wrongTime) return `${message}; the secret must be that of ${server}`;
-    const now = new Date(Date.now()).toISOString();
-    return `${server} refuses a new token, because its clock differs from this process's, which says ${now}; correct the clock, or in a test use the real time for this call`;
-  }
-
-  #send<T>(method: string, route: string, fields: object, headers: Headers): Promise<[T, Headers]> {
-    return request<T>(method, `${this.#options.url}/v1/${route}`, fields, { headers });
-  }
+  readonly #get: Get = (route, fields, headers) => this.#api.call("GET", route, fields, headers);
 }

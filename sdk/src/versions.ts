@@ -20,8 +20,8 @@ interface Version {
   lists: string[];
 }
 
-/** Names one user's writes to an item, or without a user those of all users. */
-const listOf = (user: string | undefined, item: Item) => JSON.stringify([user, item.type, item.id]);
+/** Names one user's writes to an item. No user stands for all users, and no item for all items. */
+const listOf = (user: string | undefined, item?: Item) => JSON.stringify([user, item?.type, item?.id]);
 
 /** The tokens of a client's recent likes and unlikes. */
 export class Versions {
@@ -36,12 +36,12 @@ export class Versions {
   constructor(readonly keepFor = period) {}
 
   add(user: string, item: Item, tokens: string[]) {
-    this.#keep(tokens, [listOf(user, item), listOf(undefined, item)]);
+    this.#keep(tokens, [listOf(user, item), listOf(user), listOf(undefined, item)]);
   }
 
   /** Keeps the tokens of a 202 for its user alone. Other viewers' reads would wait in vain while the outage lasts. */
   addAccepted(user: string, item: Item, tokens: string[]) {
-    this.#keep(tokens, [listOf(user, item)]);
+    this.#keep(tokens, [listOf(user, item), listOf(user)]);
   }
 
   #keep(tokens: string[], lists: string[]) {
@@ -72,7 +72,13 @@ export class Versions {
     return tokens;
   }
 
-  #newest(user: string | undefined, items: Item[]): string[] {
+  /** Returns the tokens of a user's newest writes to any item. */
+  forUser(user: string): string[] {
+    this.#forgetOld();
+    return this.#newest(user, [undefined]);
+  }
+
+  #newest(user: string | undefined, items: (Item | undefined)[]): string[] {
     const found = items.flatMap((item) => this.#lists.get(listOf(user, item))?.slice(-maxSent) ?? []);
     found.sort((a, b) => b.number - a.number);
     return [...new Set(found.map(({ token }) => token))].slice(0, maxSent);
@@ -123,10 +129,12 @@ export function reactionsIncluding(
 ): Promise<Reactions> {
   return readIncluding(tokens, async (sent) => {
     const first = await read(items, sent);
-    const failed = sent.length > 0 ? items.filter((item) => isUnavailable(first, keyOf(item))) : [];
-    if (failed.length === 0) return first;
-    const second = await read(failed, []).catch(() => undefined); // the items then keep their errors
-    return second ? replaced(first, new Set(failed.map(keyOf)), second) : first;
+    if (sent.length === 0) return first;
+    const failed = new Set(items.map(keyOf).filter((key) => isUnavailable(first, key)));
+    const again = items.filter((item) => failed.has(keyOf(item)) || first.likers_unknown?.includes(keyOf(item)));
+    if (again.length === 0) return first;
+    const second = await read(again, []).catch(() => undefined); // the items then keep their errors
+    return second ? replaced(first, failed, second) : first;
   });
 }
 
@@ -135,19 +143,30 @@ function isUnavailable({ errors, mine_unknown }: Reactions, key: string): boolea
   return code ? code !== "not_found" && code !== "invalid" : Boolean(mine_unknown?.includes(key));
 }
 
-/** Returns the first response, with the given items from the second. */
+/**
+ * Returns the first response, with the given items and the unknown likers from the second. An item that lacked only its
+ * likers keeps its first counts, which include the client's writes.
+ */
 function replaced(first: Reactions, keys: Set<string>, second: Reactions): Reactions {
-  const record = <T>(old: Record<string, T> = {}, newer: Record<string, T> = {}) => ({
-    ...Object.fromEntries(Object.entries(old).filter(([key]) => !keys.has(key))),
-    ...newer,
-  });
-  const list = (old: string[] = [], newer: string[] = []) => [...old.filter((key) => !keys.has(key)), ...newer];
+  const record = <T>(old: Record<string, T> = {}, newer: Record<string, T> = {}) =>
+    Object.fromEntries([
+      ...Object.entries(old).filter(([key]) => !keys.has(key)),
+      ...Object.entries(newer).filter(([key]) => keys.has(key)),
+    ]);
+  const list = (old: string[] = [], newer: string[] = []) => [
+    ...old.filter((key) => !keys.has(key)),
+    ...newer.filter((key) => keys.has(key)),
+  ];
+
   const all: Reactions = { ...first, counts: record(first.counts, second.counts) };
   if (first.mine) all.mine = record(first.mine, second.mine);
   all.errors = record(first.errors, second.errors);
   all.mine_unknown = list(first.mine_unknown, second.mine_unknown);
   all.locked = list(first.locked, second.locked);
-  for (const name of ["errors", "mine_unknown", "locked"] as const) {
+  if (first.likers || second.likers) all.likers = { ...record(first.likers), ...second.likers };
+  all.likers_unknown = list(first.likers_unknown, second.likers_unknown).filter((key) => !all.likers?.[key]);
+
+  for (const name of ["errors", "mine_unknown", "locked", "likers_unknown"] as const) {
     if (Object.keys(all[name] ?? {}).length === 0) delete all[name]; // as the server does
   }
   return all;

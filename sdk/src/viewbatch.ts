@@ -22,6 +22,8 @@ export function viewsQuery(items: unknown, options: ViewOptions) {
 
 type Query = ReturnType<typeof viewsQuery>;
 type Post = <T>(route: string, fields: object) => Promise<T>;
+
+/** The outcome of one of several writes. */
 export type Outcome = Omit<Viewed, "item">;
 
 interface Answer {
@@ -36,11 +38,12 @@ function outcomeOf({ count, hidden, error, detail = "" }: Answer): Outcome {
   return hidden ? { hidden } : count === undefined ? {} : { count };
 }
 
+export const outcomesOf = ({ results }: { results: Answer[] }): Outcome[] => results.map(outcomeOf);
+
 export const failedWith = ({ code, message }: LikeError): Outcome => ({ error: { error: code, detail: message } });
 
 /** Returns an outcome for each item. */
 export async function sendViews(query: Query, post: Post): Promise<Outcome[]> {
   if (query.items.length === 0) return [];
-  const { results } = await post<{ results: Answer[] }>("views", query);
-  return results.map(outcomeOf);
+  return outcomesOf(await post("views", query));
 }

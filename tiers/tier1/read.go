@@ -77,3 +77,13 @@ func (s *Service) Likers(ctx context.Context, c likes.Counter, item likes.Item, 
 func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
 	return listing.LikedBy(ctx, s.store, c, user, cur, limit)
 }
+
+// LatestLikers implements [listing.ByTime].
+func (s *Service) LatestLikers(ctx context.Context, c likes.Counter, items []likes.Item, after likes.Member, limit int) ([][]likes.Member, error) {
+	return s.store.LatestLikers(ctx, c, items, after, limit)
+}
+
+// LatestLikes implements [listing.ByTime].
+func (s *Service) LatestLikes(ctx context.Context, c likes.Counter, user likes.UserID, of likes.ItemType, after likes.Member, limit int) ([]likes.Member, error) {
+	return s.store.LatestLikes(ctx, c, user, of, after, limit)
+}

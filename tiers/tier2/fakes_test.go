@@ -129,6 +129,14 @@ func (p primary) LikedBy(context.Context, likes.Counter, likes.UserID, likes.Ite
 	return nil, errors.ErrUnsupported
 }
 
+func (p primary) LatestLikers(context.Context, likes.Counter, []likes.Item, likes.Member, int) ([][]likes.Member, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (p primary) LatestLikes(context.Context, likes.Counter, likes.UserID, likes.ItemType, likes.Member, int) ([]likes.Member, error) {
+	return nil, errors.ErrUnsupported
+}
+
 func (p primary) Now(ctx context.Context) (now time.Time, err error) {
 	err = p.Skewed(func() error {
 		return p.step(ctx, "now", func() error { now = time.Now(); return nil })

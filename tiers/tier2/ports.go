@@ -19,7 +19,7 @@ type Primary interface {
 // Replica serves reads while the primary is down. Its methods behave as in
 // [store.Edges].
 type Replica interface {
-	listing.Store
+	listing.Database
 	Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,7 +17,6 @@ import (
 	"likectl/pkg/serving/spool"
 	"likectl/pkg/serving/writepath"
 	"likectl/pkg/store"
-	"likectl/pkg/store/listing"
 	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/reactioncache"
 )
@@ -217,55 +215,6 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 		}
 	}
 	return out
-}
-
-// Likers implements [likes.Service].
-func (s *Service) Likers(ctx context.Context, c likes.Counter, item likes.Item, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
-	return listing.Likers(ctx, guarded{s}, c, item, cur, limit)
-}
-
-// LikedBy implements [likes.Service].
-func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
-	return listing.LikedBy(ctx, guarded{s}, c, user, cur, limit)
-}
-
-// guarded chooses the database for listings, which are the most expensive reads. It uses the replica if the replica is
-// current and the request has no version token. Otherwise it uses the primary. While the primary is down, it uses even a
-// stale replica, as [likes.Contract] allows.
-type guarded struct{ s *Service }
-
-func (g guarded) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error) {
-	return g.list(ctx, func(ctx context.Context, from listing.Store) ([]likes.Member, error) {
-		return from.Likers(ctx, c, item, after, limit)
-	})
-}
-
-func (g guarded) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
-	return g.list(ctx, func(ctx context.Context, from listing.Store) ([]likes.Member, error) {
-		return from.LikedBy(ctx, c, user, after, limit)
-	})
-}
-
-func (g guarded) list(ctx context.Context, page func(context.Context, listing.Store) ([]likes.Member, error)) (ms []likes.Member, err error) {
-	if g.s.closeBehind() && !listing.IsExact(ctx) && g.s.primaryBreaker.Up() {
-		if ms, err = page(ctx, g.s.replica); !errors.Is(err, likes.ErrUnavailable) {
-			return ms, err
-		}
-	}
-	err = g.s.primaryBreaker.Do(ctx, func(ctx context.Context) error {
-		ms, err = page(ctx, g.s.primary)
-		return err
-	})
-	if errors.Is(err, likes.ErrUnavailable) && g.s.replica != nil {
-		return page(ctx, g.s.replica)
-	}
-	return ms, err
-}
-
-// closeBehind reports whether the replica's lag is small enough for it to serve listings. The replica never moves
-// backwards, so a listing that is read afterwards is at least as fresh.
-func (s *Service) closeBehind() bool {
-	return s.replica != nil && s.replicaAsOf != nil && time.Since(s.replicaAsOf()) <= s.timing.closeBehind
 }
 
 // sincePass returns how long ago the last complete scan of the dirty rows began.

@@ -279,6 +279,14 @@ func (l ledger) LikedBy(context.Context, likes.Counter, likes.UserID, likes.Item
 	return nil, errors.ErrUnsupported
 }
 
+func (l ledger) LatestLikers(context.Context, likes.Counter, []likes.Item, likes.Member, int) ([][]likes.Member, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (l ledger) LatestLikes(context.Context, likes.Counter, likes.UserID, likes.ItemType, likes.Member, int) ([]likes.Member, error) {
+	return nil, errors.ErrUnsupported
+}
+
 func (l ledger) Now(ctx context.Context) (now time.Time, err error) {
 	err = l.Skewed(func() error {
 		return l.step(ctx, l.database, "now", func() error { now = time.Now(); return nil })

@@ -19,7 +19,7 @@ type Store interface {
 	store.Ledger
 	store.EventLedger
 	store.DirtyLog
-	listing.Store
+	listing.Database
 	// Registers behaves like [store.Edges.Registers].
 	Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
 }

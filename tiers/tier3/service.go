@@ -20,7 +20,6 @@ import (
 	"likectl/pkg/serving/sharedcache"
 	"likectl/pkg/serving/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/listing"
 	"likectl/pkg/store/sharding/shard"
 	"likectl/pkg/store/sharding/slots"
 	"likectl/tiers/internal/fallback"
@@ -365,110 +364,6 @@ func readAt[K, R any](ctx context.Context, s *Service, database int, keys []K, p
 		}
 	}
 	return nil
-}
-
-// Likers implements [likes.Service].
-func (s *Service) Likers(ctx context.Context, c likes.Counter, item likes.Item, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
-	if err := s.arrived(ctx, func(e likes.Edge) bool { return e.Counter == c && e.Item == item }); err != nil {
-		return nil, "", err
-	}
-	if s.edgeLag(s.databaseOf(item), s.group(item)) > s.contract.CountStaleness {
-		listing.Late(ctx)
-	}
-	return listing.Likers(ctx, lister{s}, c, item, cur, limit)
-}
-
-// LikedBy implements [likes.Service].
-func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, cur likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
-	if err := s.arrived(ctx, func(e likes.Edge) bool { return e.Counter == c && e.User == user }); err != nil {
-		return nil, "", err
-	}
-	home := &s.slots.Map().Home
-	for database := range s.Databases {
-		for g := range s.layout.Groups() {
-			if s.layout.Holds(home, database, g) && s.edgeLag(database, g) > s.contract.CountStaleness {
-				listing.Late(ctx)
-			}
-		}
-	}
-	return listing.LikedBy(ctx, lister{s}, c, user, cur, limit)
-}
-
-// arrived checks the request's version tokens before a listing. It returns ErrNotYet if a token's operation affects the
-// listing but has not been applied yet.
-func (s *Service) arrived(ctx context.Context, of func(likes.Edge) bool) error {
-	for _, v := range listing.Seen(ctx) {
-		if v.Clock == 0 || !of(v.Edge) {
-			continue
-		}
-		at, err := s.edgeAt(ctx, v.Edge)
-		if err != nil {
-			return err
-		}
-		t := s.tokenOf(v)
-		if !at.Erased && at.Clock < v.Clock && at.Count.Offset() <= t.offset && !t.lost(at.Count.Version.Epoch) {
-			return errNotYet(v)
-		}
-		c := s.databaseOf(v.Edge.Item)
-		if edges := s.Databases[c].EdgeStore; edges != nil {
-			if err := s.on(ctx, c, func(ctx context.Context, _ Store) error { return edges.FlushEdge(ctx, v.Edge) }); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// lister lists edges over all databases.
-type lister struct{ s *Service }
-
-// Likers asks the item's database.
-func (l lister) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) (page []likes.Member, err error) {
-	err = l.s.on(ctx, l.s.databaseOf(item), func(ctx context.Context, db Store) error {
-		page, err = db.Likers(ctx, c, item, after, limit)
-		return err
-	})
-	return page, err
-}
-
-// LikedBy merges a page from each database. It fails if one is down, because a partial page would look complete.
-func (l lister) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
-	if l.s.Stripes > 0 { // all databases use the same edge store
-		return l.s.Databases[0].LikedBy(ctx, c, user, after, limit)
-	}
-	pages := make([][]likes.Member, len(l.s.Databases))
-	home := &l.s.slots.Map().Home
-	err := l.s.each(func(database int) error {
-		return l.s.on(ctx, database, func(ctx context.Context, db Store) (err error) {
-			pages[database], err = likedHere(ctx, db, home, database, c, user, after, limit)
-			return err
-		})
-	})
-	if err != nil {
-		return nil, err
-	}
-	all := slices.Concat(pages...)
-	slices.SortFunc(all, store.CompareLiked)
-	return all[:min(len(all), limit)], nil
-}
-
-// likedHere returns a page of a user's likes from one database. It skips rows whose slots belong to another database.
-func likedHere(ctx context.Context, db Store, home *shard.Map, database int, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
-	for {
-		all, err := db.LikedBy(ctx, c, user, after, limit)
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range all {
-			after = m.Edge.Item
-			if home.Database(after) == database {
-				page = append(page, m)
-			}
-		}
-		if len(all) < limit || len(page) >= limit {
-			return page, nil
-		}
-	}
 }
 
 // each runs f for every database concurrently.

@@ -152,7 +152,7 @@ func (r registers) ByItem(ctx context.Context, k store.Key, _ likes.UserID, _ in
 	return found, false, err
 }
 
-func (r registers) Put(ctx context.Context, rs []store.SlotEdge) error {
+func (r registers) Put(ctx context.Context, rs []store.SlotEdge, _ ...likes.Register) error {
 	if r.split.readOnly.Load() {
 		return simtest.Down("Cassandra")
 	}

@@ -91,7 +91,9 @@ func (v *viral) ReadCounts(ctx context.Context, q store.CountQuery) (store.Count
 	return snap, err
 }
 
-func (v *viral) Put(ctx context.Context, _ []store.SlotEdge) error { return v.call(ctx, func() {}) }
+func (v *viral) Put(ctx context.Context, _ []store.SlotEdge, _ ...likes.Register) error {
+	return v.call(ctx, func() {})
+}
 
 func (v *viral) Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
 	return v.call(ctx, func() {

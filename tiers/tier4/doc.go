@@ -6,7 +6,7 @@
 //	hotitems     promotes busy counters to a row and a cache entry for each stripe
 //
 // The edges are in the edge store, [store.Registers]. Counts and log offsets are in a SQL database. The API never writes
-// Cassandra: it appends to the log, as at tier 3, and aggregators do the rest. A first like costs Cassandra two writes and
+// Cassandra: it appends to the log, as at tier 3, and aggregators do the rest. A first like costs Cassandra three rows and
 // no read. An unlike or a repeated like also costs three reads.
 //
 // # Commit first, write afterwards

@@ -15,7 +15,7 @@ import (
 	"likectl/testcontainers/support/longtest"
 )
 
-func TestFillingLikersByTimeIsEstimatedAndRefused(t *testing.T) {
+func TestFillingLikersByTimeIsEstimated(t *testing.T) {
 	longtest.Only(t, "tiers")
 	t.Parallel()
 	const edges = 24_000 // more than the estimate reads
@@ -37,15 +37,12 @@ func TestFillingLikersByTimeIsEstimatedAndRefused(t *testing.T) {
 		require.NoError(t, s.Put(ctx, page))
 	}
 
-	short := &forecast.Scan{Limit: forecast.Limit{Time: time.Millisecond}}
-	_, err = cassandra.IndexByTime(ctx, c, short)
-	require.ErrorIs(t, err, forecast.ErrTooSlow)
-	done, total := short.Rows()
-	t.Logf("estimated %d of %d edges", total, edges)
-	require.InEpsilon(t, edges, total, 0.2)
-	require.Less(t, done, int64(edges/2))
-
-	made, err := cassandra.IndexByTime(ctx, c, &forecast.Scan{Limit: forecast.Limit{Time: time.Hour}})
+	scan := new(forecast.Scan)
+	require.NoError(t, cassandra.FillByTime(ctx, c, scan))
+	done, _ := scan.Rows()
+	require.EqualValues(t, edges, done)
+	estimate, err := s.EstimateRows(ctx)
 	require.NoError(t, err)
-	require.True(t, made, "the refused fill is not taken for complete")
+	t.Logf("estimated %d of %d edges", estimate, edges)
+	require.InEpsilon(t, edges, estimate, 0.2)
 }

@@ -130,9 +130,9 @@ func (r meteredRegisters) Scan(ctx context.Context, cursor []byte, limit int) ([
 	return rs, next, err
 }
 
-func (r meteredRegisters) Put(ctx context.Context, rs []store.SlotEdge) error {
+func (r meteredRegisters) Put(ctx context.Context, rs []store.SlotEdge, old ...likes.Register) error {
 	r.meter(edgesWritten, 2*len(rs))
-	return r.Registers.Put(ctx, rs)
+	return r.Registers.Put(ctx, rs, old...)
 }
 
 type meteredDatabase struct {

@@ -156,11 +156,11 @@ func (l *Ledger) get(ctx context.Context, edges []likes.Edge) ([]likes.Register,
 	return out, l.ask(ctx, func(ctx context.Context, r store.Registers) error { return r.Get(ctx, edges, out) })
 }
 
-func (l *Ledger) put(ctx context.Context, rs []store.SlotEdge) error {
+func (l *Ledger) put(ctx context.Context, rs []store.SlotEdge, old ...likes.Register) error {
 	if len(rs) == 0 {
 		return nil
 	}
-	return l.ask(ctx, func(ctx context.Context, r store.Registers) error { return r.Put(ctx, rs) })
+	return l.ask(ctx, func(ctx context.Context, r store.Registers) error { return r.Put(ctx, rs, old...) })
 }
 
 // set assigns consecutive indexes to the distinct values that are added to it.

@@ -85,11 +85,11 @@ func (r withoutUserRows) GetOfUser(ctx context.Context, c likes.Counter, user li
 	return r.Registers.GetOfUser(ctx, c, user, items, out)
 }
 
-func (r withoutUserRows) Put(ctx context.Context, rows []store.SlotEdge) error {
+func (r withoutUserRows) Put(ctx context.Context, rows []store.SlotEdge, old ...likes.Register) error {
 	if slices.ContainsFunc(rows, func(e store.SlotEdge) bool { return e.User == 7 }) {
 		r.lost.Store(false)
 	}
-	return r.Registers.Put(ctx, rows)
+	return r.Registers.Put(ctx, rows, old...)
 }
 
 // The nightly TestRecoveryFromSnapshots gets this state from real snapshots.

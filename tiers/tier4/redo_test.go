@@ -59,7 +59,7 @@ func (p *leasedPartition) Scan(context.Context, []byte, int) ([]store.SlotEdge, 
 	return p.edges, nil, nil
 }
 
-func (p *leasedPartition) Put(_ context.Context, edges []store.SlotEdge) error {
+func (p *leasedPartition) Put(_ context.Context, edges []store.SlotEdge, _ ...likes.Register) error {
 	p.edges = append(p.edges, edges...)
 	return nil
 }

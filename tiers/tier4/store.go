@@ -234,6 +234,16 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	return s.ledgers[0].LikedBy(ctx, c, user, after, limit)
 }
 
+// LatestLikers implements [store.Edges].
+func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, items []likes.Item, after likes.Member, limit int) ([][]likes.Member, error) {
+	return s.ledgers[0].LatestLikers(ctx, c, items, after, limit)
+}
+
+// LatestLikes implements [store.Edges].
+func (s *Store) LatestLikes(ctx context.Context, c likes.Counter, user likes.UserID, of likes.ItemType, after likes.Member, limit int) ([]likes.Member, error) {
+	return s.ledgers[0].LatestLikes(ctx, c, user, of, after, limit)
+}
+
 // Totals implements [store.Catalog], but not from a single snapshot.
 func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, error) {
 	return multidb.SumTotalsOf(ctx, s, s.ledgers[0].Database, user)

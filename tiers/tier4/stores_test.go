@@ -10,13 +10,11 @@ import (
 	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/config"
 	"likectl/pkg/config/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/store/listing"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/suites/storetest"
@@ -59,52 +57,6 @@ func TestEdgesOfManyItemsAreKeptApart(t *testing.T) {
 	got := make([]likes.Register, len(asked))
 	require.NoError(t, p.stores.Registers.Get(t.Context(), asked, got))
 	require.Equal(t, want, got)
-}
-
-func TestLikersByTime(t *testing.T) {
-	t.Parallel()
-	ctx := t.Context()
-	c, err := newConfig(t).CassandraStore()
-	require.NoError(t, err)
-	c.Keyspace = "by_time_" + tiertest.NameOf(t) // the table would slow down the other tests
-	_, err = cassandra.SchemaUp(ctx, c)
-	require.NoError(t, err)
-	open := func() *cassandra.Store {
-		s, err := cassandra.Open(ctx, c)
-		require.NoError(t, err)
-		t.Cleanup(func() { require.NoError(t, s.Close()) })
-		return s
-	}
-	item := likes.Item{Type: 1, ID: 1}
-	edge := func(user likes.UserID, liked bool, clock likes.Clock, second int64) store.SlotEdge {
-		return store.SlotEdge{
-			Edge:     likes.Edge{Counter: likes.Likes, Item: item, User: user},
-			Register: likes.Register{Liked: liked, Clock: clock, LikedAt: time.Unix(second, 0).UTC()},
-		}
-	}
-	require.NoError(t, open().Put(ctx, []store.SlotEdge{edge(1, true, 1, 30), edge(2, true, 1, 10), edge(3, true, 1, 20), edge(4, true, 1, 40), edge(5, false, 1, 50)}))
-	c.ByTime = true
-	_, err = cassandra.Open(ctx, c)
-	require.ErrorContains(t, err, "lists.latest_likers")
-	for _, want := range []bool{true, false} {
-		made, err := cassandra.IndexByTime(ctx, c, new(forecast.Scan))
-		require.NoError(t, err)
-		require.Equal(t, want, made)
-	}
-	s := open()
-	require.NoError(t, s.Put(ctx, []store.SlotEdge{
-		edge(2, true, 2, 55), edge(2, true, 3, 60), edge(3, false, 2, 0), edge(3, true, 1, 20), edge(4, false, store.Gone, 0), edge(6, true, 1, 30),
-	}))
-	after := listing.Start()
-	for _, want := range [][]likes.UserID{{2, 6}, {1}, nil} {
-		page, err := s.LatestLikers(ctx, likes.Likes, item, after, 2)
-		require.NoError(t, err)
-		var got []likes.UserID
-		for _, after = range page {
-			got = append(got, after.Edge.User)
-		}
-		require.Equal(t, want, got)
-	}
 }
 
 // doctor fails for each keyspace that a server rejects, and both name the cause.

@@ -2,6 +2,7 @@ package tier4_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -74,16 +75,15 @@ func TestTheLatestLikersBehindTombstones(t *testing.T) {
 	ctx, cfg := t.Context(), configWith(t, 0)
 	c, err := cfg.CassandraStore()
 	require.NoError(t, err)
-	_, err = cassandra.IndexByTime(ctx, c, new(forecast.Scan))
-	require.NoError(t, err)
 	edges, err := cassandra.Open(ctx, c)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, edges.Close()) }()
 	first := store.SlotEdge{Edge: op(likes.Set, 1_000_000, 1).Edge, Register: likes.Register{Liked: true, Clock: 1, LikedAt: time.Unix(1, 0)}}
 	require.NoError(t, edges.Put(ctx, []store.SlotEdge{first}))
 	var page []likes.Member
-	read := func() (err error) {
-		page, err = edges.LatestLikers(ctx, likes.Likes, post(1), listing.Start(), 20)
+	read := func() error {
+		pages, err := edges.LatestLikers(ctx, likes.Likes, []likes.Item{post(1)}, listing.Start(), 20)
+		page = slices.Concat(pages...)
 		return err
 	}
 	session := openSession(t, cfg)
@@ -98,9 +98,7 @@ func TestTheLatestLikersBehindTombstones(t *testing.T) {
 
 	unlike("0", 60, 101)
 	require.ErrorIs(t, finalError(t, read), likes.ErrOverloaded)
-	require.NoError(t, session.Query("TRUNCATE item_latest").Exec())
-	_, err = cassandra.IndexByTime(ctx, c, new(forecast.Scan))
-	require.NoError(t, err)
+	require.NoError(t, cassandra.FillByTime(ctx, c, new(forecast.Scan)))
 	require.NoError(t, finalError(t, read), "a refill leaves no tombstones")
 	require.Len(t, page, 1)
 }

@@ -60,7 +60,7 @@ func (w *twoTopics) Get(_ context.Context, edges []likes.Edge, out []likes.Regis
 	return w.step(func() error { out[0] = w.stored[edges[0]]; return nil })
 }
 
-func (w *twoTopics) Put(_ context.Context, rs []store.SlotEdge) error {
+func (w *twoTopics) Put(_ context.Context, rs []store.SlotEdge, _ ...likes.Register) error {
 	return w.step(func() error { w.stored[rs[0].Edge], _ = newer(w.stored[rs[0].Edge], rs[0].Register); return nil })
 }
 

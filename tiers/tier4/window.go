@@ -29,7 +29,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 		return store.Committed{}, err
 	}
 
-	counts, changed := l.decide(w, floors, old)
+	counts, changed, replaced := l.decide(w, floors, old)
 	l.addWriters(w.Advances, 1)
 	defer l.addWriters(w.Advances, -1)
 	done, err := l.CommitCounts(ctx, counts)
@@ -42,7 +42,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	}
 
 	killpoint.Here("before registers")
-	if err := l.put(ctx, changed); err != nil {
+	if err := l.put(ctx, changed, replaced...); err != nil {
 		return store.Committed{}, registersError{likes.Errorf(likes.ErrUncertain, "a window is counted, and its edges are written later: %v", err)} // %v hides the cause's error kind
 	}
 	l.markWritten(counts)
@@ -84,9 +84,9 @@ func (l *Ledger) markSkipped(ctx context.Context, w store.Window, floors []store
 	return nil
 }
 
-// decide computes a window's effects without storing them. It returns the changes for the database, and the changed
-// registers for the edge store. If a user is erased, any write by that user deletes the edge.
-func (l *Ledger) decide(w store.Window, floors []store.ErasureState, old []likes.Register) (c store.CountWindow, changed []store.SlotEdge) {
+// decide computes a window's effects without storing them. It returns the changes for the database, the changed
+// registers for the edge store, and their earlier states. If a user is erased, any write by that user deletes the edge.
+func (l *Ledger) decide(w store.Window, floors []store.ErasureState, old []likes.Register) (c store.CountWindow, changed []store.SlotEdge, replaced []likes.Register) {
 	c = store.CountWindow{Window: w, Redo: make([][]byte, len(w.Advances))}
 	c.Writes = nil
 	changed = make([]store.SlotEdge, 0, len(w.Writes))
@@ -126,7 +126,7 @@ func (l *Ledger) decide(w store.Window, floors []store.ErasureState, old []likes
 			return entries
 		}
 	}
-	return c, changed
+	return c, changed, pick(old, sources)
 }
 
 // sum adds up the deltas that have the same counter and stripe, and returns the sums in sorted order.

@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// The full size has about 8 million likes, or 1.2 GB in Postgres.
+// The full size has about 8 million likes.
 const (
 	Users = 8000
 	Items = 100_000

@@ -11,14 +11,22 @@ import (
 )
 
 const (
+	blockedSQL = `
+	array(select blocker_id from blocks where blocked_id = $1) || array(select blocked_id from blocks where blocker_id = $1)`
+
 	// visibleSQL selects the items that user $1 may see.
 	visibleSQL = `
-from items i where (visibility = 'public' or owner_id = $1) and not owner_id = any(
-	array(select blocker_id from blocks where blocked_id = $1) || array(select blocked_id from blocks where blocker_id = $1))`
+from items i where (visibility = 'public' or owner_id = $1) and not owner_id = any(` + blockedSQL + `)`
 
-	feedSQL = `
-select 'post:' || item_id, likes, heart, up, down, array(select counter::text from reactions r where user_id = $1 and r.item_id = i.item_id)` +
-		visibleSQL + ` and item_id = any($2)`
+	feedColumnsSQL = `
+select 'post:' || item_id, likes, heart, up, down, array(select counter::text from reactions r where user_id = $1 and r.item_id = i.item_id)`
+
+	feedSQL = feedColumnsSQL + visibleSQL + ` and item_id = any($2)`
+
+	// feedLikersSQL adds up to $3 latest likers of each item, without those who block user $1 or are blocked.
+	feedLikersSQL = feedColumnsSQL + `, case when likes > 0 then array(
+	select user_id::text from reactions r where r.item_id = i.item_id and counter = 'likes' and not user_id = any(` + blockedSQL + `)
+	order by created_at desc limit $3) end` + visibleSQL + ` and item_id = any($2)`
 
 	likeSQL = `
 with item as (select item_id, likes` + visibleSQL + ` and item_id = $2),
@@ -88,25 +96,36 @@ type itemCounts struct {
 type feedResponse struct {
 	Counts map[string]itemCounts `json:"counts"`
 	Mine   map[string][]string   `json:"mine"`
+	Likers map[string][]string   `json:"likers,omitempty"`
 }
 
 func (s sqlService) feed(r *http.Request, user string) (any, error) {
+	var row struct {
+		itemCounts
+		name         string
+		mine, likers []string
+	}
 	items := strings.Split(r.FormValue("item_ids"), ",")
-	rows, err := s.db.Query(r.Context(), feedSQL, user, items)
+	feed := feedResponse{Counts: make(map[string]itemCounts, len(items)), Mine: map[string][]string{}}
+	sql, args := feedSQL, []any{user, items}
+	columns := []any{&row.name, &row.Likes, &row.Heart, &row.Up, &row.Down, &row.mine}
+	if n, _ := strconv.Atoi(r.FormValue("likers")); n > 0 {
+		feed.Likers = make(map[string][]string, len(items))
+		sql, args = feedLikersSQL, append(args, n)
+		columns = append(columns, &row.likers)
+	}
+
+	rows, err := s.db.Query(r.Context(), sql, args...)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	feed := feedResponse{make(map[string]itemCounts, len(items)), map[string][]string{}}
-	var row struct {
-		itemCounts
-		name string
-		mine []string
-	}
-	columns := []any{&row.name, &row.Likes, &row.Heart, &row.Up, &row.Down, &row.mine}
 	for rows.Next() && rows.Scan(columns...) == nil {
 		if feed.Counts[row.name] = row.itemCounts; len(row.mine) > 0 {
 			feed.Mine[row.name] = row.mine
+		}
+		if feed.Likers != nil {
+			feed.Likers[row.name] = row.likers
 		}
 	}
 	return feed, rows.Err()

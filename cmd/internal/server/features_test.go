@@ -105,7 +105,7 @@ func TestFeaturesAtEveryTier(t *testing.T) {
 			if setup == "2" || setup == "3" || setup == "4" {
 				longtest.Only(t, "commands")
 			}
-			servers := serveText(t, setup, map[string]any{"erase.api": true, "lists.latest_likers": true, "counters": map[string]any{
+			servers := serveText(t, setup, map[string]any{"erase.api": true, "counters": map[string]any{
 				"up": map[string]any{"id": 10, "kind": "set", "group": "vote"}, "down": map[string]any{"id": 11, "kind": "set", "group": "vote"},
 				"plays": map[string]any{"id": 12, "kind": "tally"},
 			}})
@@ -221,6 +221,12 @@ func checkLatest(home, far caller) {
 			require.Equal(t, want, got)
 		}, time.Minute, 20*time.Millisecond)
 	}
+
+	const feed = "/v1/reactions?item_type=post&item_ids=hit,unheard&likers=3"
+	home.as("collector").until(`"likers":{"post:hit":["fan a","fan d","fan c"],"post:unheard":[]}`, "GET", feed, "")
+	home.as("stranger").until(`"likers":{"post:hit":["fan a","fan d","fan b"],`, "GET", feed, "")
+	home.until(`"receipt"`, "DELETE", "/v1/users/fan%20d", "")
+	require.NotContains(home.t, home.as("stranger").until(`"likers":{"post:hit":["fan a","fan b","fan c"],`, "GET", feed, ""), "fan d")
 }
 
 func checkLive(home, far caller) {

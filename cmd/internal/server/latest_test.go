@@ -1,34 +1,45 @@
 package server
 
 import (
-	"fmt"
-	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/internal/service"
-	"likectl/pkg/config/doctor"
+	"likectl/pkg/config"
+	"likectl/pkg/store/postgres"
+	containers "likectl/testcontainers"
 )
 
-func TestDoctorWarnsOfAnItemThatOutgrowsOrderLatest(t *testing.T) {
-	for _, setup := range []string{"1", "postgres"} {
-		w := writers{caller{t, serveText(t, setup, nil)[0], "backend"}}
-		warns := func() bool {
-			findings := service.Diagnose(t.Context(), w.s.assembly().Config, 1)
-			return slices.ContainsFunc(findings, func(f doctor.Finding) bool { return f.Check == "latest likers" })
-		}
+func TestLikersAreIndexedOnceNoEarlierReleaseRuns(t *testing.T) {
+	ctx := t.Context()
+	settings := realBackends(t, 4)
+	cfg, err := config.Load("", settings)
+	require.NoError(t, err)
+	containers.SharedCassandra(t).CQL(t, "TRUNCATE "+cfg.Cassandra.Keyspace+".item_latest")
+	db, err := postgres.Open(ctx, cfg.Postgres.Store(cfg.Postgres.DSN))
+	require.NoError(t, err)
+	defer func() { require.NoError(t, db.Close()) }()
+	require.NoError(t, db.Heartbeat(ctx, "earlier", []byte(`{"tier":4}`)))
 
-		rows := make([]string, 7999)
-		for i := range rows {
-			rows[i] = fmt.Sprintf("user%d,viral,likes,2024-01-01", i)
-		}
-		for some := range slices.Chunk(rows, 500) {
-			w.load(some...)
-		}
-		require.False(t, warns())
+	ann := caller{t, serveText(t, "4", settings)[0], "ann"}
+	ann.write("POST", "/v1/like", post("a"))
+	ann.until(`"likers":{"post:a":["ann"]}`, "GET", "/v1/reactions?item_type=post&item_ids=a&likers=1", "")
 
-		w.as("ann").write("POST", "/v1/like", post("viral"))
-		require.True(t, warns())
-	}
+	var out strings.Builder
+	_, err = service.FillByTime(ctx, cfg, &out)
+	require.ErrorContains(t, err, "kafka.stripes 2", "the server has other stripes than the default")
+
+	cfg = ann.s.assembly().Config
+	filled, err := service.FillByTime(ctx, cfg, &out)
+	require.NoError(t, err)
+	require.False(t, filled)
+	require.Contains(t, out.String(), "these instances run an earlier release: earlier;")
+
+	require.NoError(t, db.RemovePeer(ctx, "earlier"))
+	filled, err = service.FillByTime(ctx, cfg, &out)
+	require.NoError(t, err)
+	require.True(t, filled)
+	ann.until(`"likers":{"post:a":["ann"]}`, "GET", "/v1/reactions?item_type=post&item_ids=a&likers=1", "")
 }

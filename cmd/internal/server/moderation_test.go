@@ -32,7 +32,7 @@ import (
 
 func TestModerationAndNotifications(t *testing.T) {
 	for _, setup := range longtest.Pick([]string{"postgres", "4"}, setups) {
-		t.Run(setup, func(t *testing.T) { checkModeration(t, setup, map[string]any{"lists.latest_likers": true}) })
+		t.Run(setup, func(t *testing.T) { checkModeration(t, setup, map[string]any{}) })
 	}
 	for tier := 2; tier <= 4; tier++ {
 		t.Run(fmt.Sprint("servers", tier), func(t *testing.T) {

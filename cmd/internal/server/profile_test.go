@@ -25,16 +25,6 @@ func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) 
 	_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)
 	require.NoError(t, err)
 
-	t.Run("the index of a migration's target", func(t *testing.T) {
-		target := filepath.Join(t.TempDir(), "target.yaml")
-		require.NoError(t, os.WriteFile(target, fmt.Appendf(nil, "postgres: {dsn: %q}", dsn), 0o600))
-		s := serveText(t, "1", map[string]any{"lists.latest_likers": true})[0]
-		status, err := s.host.Migrate(ctx, migrate.Request{Action: migrate.ActionPlan, Target: target})
-		require.NoError(t, err)
-		require.False(t, status.Plan.Feasible())
-		require.Contains(t, fmt.Sprint(status.Plan.Findings), "lacks the index for lists.latest_likers")
-	})
-
 	t.Run("the normal form of migrated ids", func(t *testing.T) {
 		target, dsn := filepath.Join(t.TempDir(), "target.yaml"), pg.Database(t)
 		_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)

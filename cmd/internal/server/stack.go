@@ -93,10 +93,6 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 	if err != nil {
 		return nil, err
 	}
-	byTime, err := s.Assembly.OpenByTime(ctx)
-	if err != nil {
-		return nil, err
-	}
 	var eraseUser httpapi.EraseFunc
 	if s.cfg.Erase.API {
 		eraseUser = s.erasures.Erase
@@ -108,6 +104,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 	return httpapi.New(httpapi.Config{
 		// The data.
 		Service:      s.Assembly.Tier.Service,
+		ByTime:       s.Assembly.Tier.Service,
 		Writer:       s.Assembly.Writer(),
 		Catalog:      catalog,
 		CheckCatalog: s.checkStore,
@@ -132,7 +129,6 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		OwnerOf:      ownersFrom(catalog),
 
 		// Optional routes.
-		ByTime:   byTime,
 		Live:     httpapi.Live(s.cfg.Live),
 		Activity: s.activity(),
 		Erase:    eraseUser,

@@ -45,10 +45,7 @@ func serveText(t *testing.T, setup string, more map[string]any) []*Server {
 		dsn := containers.SharedPostgres(t).Database(t)
 		_, err := postgres.SchemaUpPartitioned(t.Context(), dsn, 2)
 		require.NoError(t, err)
-		if settings["postgres.dsn"] = dsn; more["lists.latest_likers"] != nil {
-			_, err = postgres.IndexByTime(t.Context(), dsn)
-			require.NoError(t, err)
-		}
+		settings["postgres.dsn"] = dsn
 	} else {
 		settings["tier"], settings["embedded"] = setup, more["postgres.dsn"] == nil
 	}

@@ -18,7 +18,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/preload"
 	"likectl/pkg/store"
-	"likectl/pkg/store/listing"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/sqlstore/tables"
@@ -89,7 +88,6 @@ func abilitiesOf(a *Assembly) []ability {
 		{"the log names a partition's leader", has(a.Stores.Log, "Leader"), "345", "345"},
 
 		{"the edge store reads a user's edges", is[store.UserEdges](edges), "45", "45"},
-		{"the edge store lists likers by time", is[listing.ByTime](edges), "45", "45"},
 		{"the edge store is scanned in parts", has(edges, "Part"), none, "45"},
 	}
 }

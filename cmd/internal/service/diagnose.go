@@ -24,7 +24,6 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	report.Findings = append(report.Findings, DiagnoseRestrictions(ctx, cfg)...)
 	report.Findings = append(report.Findings, DiagnoseSpools(ctx, cfg)...)
 	report.Findings = append(report.Findings, DiagnoseTopics(ctx, cfg)...)
-	report.Findings = append(report.Findings, DiagnoseLatestLikers(ctx, served)...)
 
 	if err := RedisConflict(ctx, cfg); err != nil {
 		report.Findings = append(report.Findings, doctor.Finding{

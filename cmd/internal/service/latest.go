@@ -3,76 +3,76 @@ package service
 import (
 	"context"
 	"fmt"
-	"slices"
-	"time"
+	"io"
+	"strings"
 
-	"likectl/cmd/internal/service/backends"
 	"likectl/migrate"
-	"likectl/pkg/base/usageerr"
+	"likectl/pkg/base/progress"
+	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/config"
-	"likectl/pkg/config/doctor"
-	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/store/listing"
+	"likectl/pkg/store/postgres"
+	"likectl/tiers"
 )
 
-var _ listing.ByTime = (*cassandra.Store)(nil)
+// FillByTime fills Cassandra's table of likers by time, and shows the progress on out. It reports whether the table is
+// complete, which it is not while another command fills it, or beside instances that may not keep it current.
+func FillByTime(ctx context.Context, cfg config.Config, out io.Writer) (filled bool, err error) {
+	c, err := cfg.CassandraStore()
+	if err != nil {
+		return false, err
+	}
 
-// OpenByTime returns the index of likers by time, or nil if the setting lists.latest_likers is off.
-func (a *Assembly) OpenByTime(ctx context.Context) (listing.ByTime, error) {
-	on := a.Config.Lists.LatestLikers
-	if a.onSQLite() {
-		if err := a.local.db.IndexByTime(ctx, on); err != nil {
-			return nil, err
+	settings := cfg.Postgres.Store(cfg.Postgres.DSN)
+	settings.Passive, settings.AllowUnsafe = true, true
+	db, err := postgres.Open(ctx, settings)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = db.Close() }() // read-only, so a close error loses nothing
+
+	// With other stripes, the fill would miss most likes.
+	if _, err := tiers.CheckPlacement(ctx, cfg, db, db, true); err != nil {
+		return false, err
+	}
+
+	err = postgres.WithIndexLock(ctx, cfg.Postgres.DSN.Reveal(), func() (err error) {
+		if filled, err = cassandra.FilledByTime(ctx, c); err != nil || filled {
+			return err
 		}
-	}
-	if !on {
-		return nil, nil //nolint:nilnil // the index is optional
-	}
-	if registers, ok := a.Stores.Registers.(listing.ByTime); ok {
-		return registers, nil
-	}
-	for _, db := range a.Postgres {
-		// Ignore errors: an outage is reported through the degradation mode.
-		if indexed, err := db.IndexedByTime(ctx); err == nil && !indexed {
-			return nil, usageerr.Errorf("%s lacks the index that lists.latest_likers needs; nothing was changed; run `%s`", a.Backend, backends.SchemaUp(a.Config))
+		earlier, err := earlierInstances(ctx, db)
+		if err != nil {
+			return err
 		}
-	}
-	return byDatabase{a}, nil
-}
-
-// byDatabase implements [listing.ByTime] by querying the database that owns the item.
-type byDatabase struct{ assembly *Assembly }
-
-func (b byDatabase) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error) {
-	slots := b.assembly.Stores.Ledgers("").Slots
-	return b.assembly.Stores.Databases[slots.Database(item)].LatestLikers(ctx, c, item, after, limit)
-}
-
-// DiagnoseLatestLikers warns if an item will soon have too many likers for order=latest without its index.
-func DiagnoseLatestLikers(ctx context.Context, cfg config.Config) (findings []doctor.Finding) {
-	const nearLimit = listing.MaxScanned * 4 / 5
-	if cfg.Lists.LatestLikers {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-
-	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
-		hasLargeItem := func(db peeked) bool {
-			found, _ := db.HasLikers(ctx, nearLimit) // other checks report a database that fails
-			return found
+		if len(earlier) > 0 {
+			_, err := fmt.Fprintf(out, "the index of likers by time is not filled yet, because these instances run an earlier release: %s; "+
+				"no like is at risk; upgrade them, remove any that is gone for good with `likectl migrate evict NAME --execute`, "+
+				"and run this command again\n", strings.Join(earlier, ", "))
+			return err
 		}
-		if slices.ContainsFunc(all, hasLargeItem) {
-			findings = append(findings, doctor.Finding{
-				Check: "latest likers",
-				State: doctor.Warn,
-				Found: fmt.Sprintf("an item has %d likers or more, and lists.latest_likers is off", nearLimit),
-				Means: fmt.Sprintf("/v1/likers with order=latest gets 400 for an item with more than %d", listing.MaxScanned),
-				Do:    "if you list likers by time, set lists.latest_likers; with Postgres or Cassandra, then run `likectl schema up`",
-			})
-		}
-		return nil
+
+		scan := new(forecast.Scan)
+		bar := progress.Start(out, "likes indexed by time", func() (s progress.Sample) {
+			s.Done, s.Total = scan.Rows()
+			return s
+		})
+		defer bar.Stop()
+		err = cassandra.FillByTime(ctx, c, scan)
+		filled = err == nil
+		return err
 	})
-	return findings
+	return filled, err
+}
+
+// earlierInstances names the instances that may write edges without the table of likers by time. That includes silent ones,
+// for as long as they may return.
+func earlierInstances(ctx context.Context, registry migrate.Registry) (names []string, err error) {
+	members, err := migrate.MayReturn(ctx, registry)
+	for _, m := range members {
+		if !m.IndexesByTime && m.Silent < store.ForgetAfter {
+			names = append(names, m.Name)
+		}
+	}
+	return names, err
 }

@@ -12,8 +12,5 @@ func (a *Assembly) Moderator() moderation.Moderator {
 	if Ranks(a.Config) {
 		s.History = lists.History
 	}
-	if a.Config.Lists.LatestLikers { // without the setting, OpenByTime would drop an embedded store's index
-		s.ByTime = a.OpenByTime
-	}
 	return s
 }

@@ -96,7 +96,6 @@ type peeked interface {
 	store.Walker
 	tiers.PlacedDatabase
 	Tables() tables.Store
-	HasLikers(ctx context.Context, n int64) (bool, error)
 	Names(ctx context.Context, keys []int64) ([]ids.Entry, error)
 }
 

@@ -62,6 +62,26 @@ func (c *Check) Decide(ctx context.Context, viewer Viewer, items []likes.Item, f
 	return c.guard.look(ctx, &c.rows, request{viewer: viewer, items: items})
 }
 
+// CachedBlocks sets out[i] if the viewer blocks users[i] or is blocked by that user. It returns false unless the viewer's
+// blocks are cached and current.
+func (c *Check) CachedBlocks(viewer likes.UserID, users []likes.UserID, out []bool) bool {
+	if !c.needsRows() {
+		return false
+	}
+	c.rows.mu.RLock()
+	defer c.rows.mu.RUnlock()
+
+	of := subject{user: viewer}
+	blocks, cached := c.rows.cachedTies(of)
+	if !cached || blocks.tooMany {
+		return false
+	}
+	for i, user := range users {
+		out[i] = c.rows.has(&blocks, of, itemKey{0, int64(user)})
+	}
+	return true
+}
+
 // Owner returns the owner of an item, or 0. It needs Config.Rows. Call it after a decision about the item, which has
 // refreshed the cached row. If that decision was stale, Owner does not query the database, and returns 0 for an item
 // that is not cached.

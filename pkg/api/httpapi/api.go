@@ -23,6 +23,7 @@ import (
 	"likectl/pkg/base/admission"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/latestlikers"
 	"likectl/pkg/serving/page"
 	"likectl/pkg/serving/preload"
 	"likectl/pkg/serving/writerules"
@@ -73,6 +74,8 @@ func DefaultLimits() Limits {
 // required unless their comments say otherwise.
 type Config struct {
 	Service likes.Service
+	// ByTime lists the likes of Service by time.
+	ByTime pages.ByTime
 	// Guard checks visibility. If it is nil, everything is public.
 	Guard *visibility.Guard
 	// Preload, if not nil, reads what the caches of IDs, Guard and Service lack for a page.
@@ -106,8 +109,6 @@ type Config struct {
 	CheckCatalog func(context.Context) error
 	// LateRegions returns the regions from which replication is delayed, for the Like-Late-Regions header. It may be nil.
 	LateRegions func() string
-	// ByTime lists the latest likers from an index. If it is nil, all likers are scanned.
-	ByTime pages.ByTime
 	// Erase lets service tokens erase users. If it is nil, requests to erase a user get 403.
 	Erase EraseFunc
 	Activity
@@ -155,6 +156,7 @@ type API struct {
 	logThrottle [len(table)]logThrottle // a log throttle for each kind of error
 	hub         *hub
 	loader      *page.Loader
+	latest      *latestlikers.Finder
 	refusals    refusals
 }
 
@@ -225,6 +227,7 @@ func New(cfg Config) (*API, error) {
 	a.openQueues()
 	a.hub = newHub(a)
 	a.loader = page.New(page.Config{Service: cfg.Service, IDs: cfg.IDs, Guard: cfg.Guard, Records: cfg.Preload, Adjust: a.adjustCounts})
+	a.latest = latestlikers.New(cfg.ByTime, cfg.IDs)
 	a.calls.New = func() any { return &call{api: a, json: new(decoder)} }
 
 	routes := []route{

@@ -134,16 +134,25 @@ func (a *API) audience(counter likes.Counter) Audience {
 	return Everyone
 }
 
-// listsLikers reports whether the viewer may list the item's likers.
-func (c *call) listsLikers(ctx context.Context, counter likes.Counter, viewer likes.UserID, item likes.Item) (bool, error) {
-	switch audience := c.api.audience(counter); {
-	case audience == Everyone, viewer == visibility.Backend:
-		return true, nil
-	case audience == OwnerOnly && viewer > 0 && c.api.cfg.Catalog != nil:
-		var facts [1]visibility.Facts
-		err := c.api.cfg.Catalog.Facts(ctx, viewer, []likes.Item{item}, facts[:])
-		return facts[0].Owner == viewer, err
-	default:
-		return false, nil
+// withOpenLikers returns those of the items whose likers the viewer may list.
+func (a *API) withOpenLikers(ctx context.Context, counter likes.Counter, viewer likes.UserID, items []likes.Item) ([]likes.Item, error) {
+	audience := a.audience(counter)
+	if audience == Everyone || viewer == visibility.Backend {
+		return items, nil
 	}
+	if audience != OwnerOnly || viewer <= 0 || a.cfg.Catalog == nil || len(items) == 0 {
+		return nil, nil
+	}
+
+	facts := make([]visibility.Facts, len(items))
+	if err := a.cfg.Catalog.Facts(ctx, viewer, items, facts); err != nil {
+		return nil, err
+	}
+	var owned []likes.Item
+	for i, item := range items {
+		if facts[i].Owner == viewer {
+			owned = append(owned, item)
+		}
+	}
+	return owned, nil
 }

@@ -22,7 +22,7 @@ import (
 
 // stream answers /v1/stream with server-sent events.
 func (a *API) stream(_ context.Context, c *call) error {
-	body, err := a.countsInput(c)
+	body, err := a.countsInput(c, false)
 	if err != nil || c.r.Method == http.MethodHead {
 		return err
 	}
@@ -76,7 +76,7 @@ func (c *call) bearer() (string, error) {
 func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 	var body params
 	if c.r.URL.RawQuery != "" {
-		if body, err = a.countsInput(c); err != nil {
+		if body, err = a.countsInput(c, false); err != nil {
 			return err
 		}
 	}

@@ -19,7 +19,6 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	pages "likectl/pkg/store/listing"
 	"likectl/testcontainers/support/memory"
 )
 
@@ -179,23 +178,4 @@ func TestLive_LimitsOriginsAndExpiry(t *testing.T) {
 	require.Equal(t, 503, status, "too many streams")
 	tokens.over.Store(true)
 	require.Contains(t, s.next(), `"error":"token_expired"`)
-}
-
-func TestLatest_WithoutAnIndex(t *testing.T) {
-	f := newFixture(t)
-	for user := range likes.UserID(pages.MaxScanned + 1) {
-		m := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: user + 1}, LikedAt: time.Unix(1.7e9-int64(user), 0)}
-		require.NoError(t, f.catalog.Apply(t.Context(), []likes.Mutation{m})[0].Err)
-	}
-	get := func(query string) answer {
-		return f.do(f.request("GET", "/v1/likers?item_type=post&item_id=1&limit=1&order="+query, "", f.token(userA, auth.User)))
-	}
-	require.Contains(t, get("latest").raw, "lists.latest_likers")
-	f.like("DELETE", 1, "1")
-	first := get("latest")
-	require.Contains(t, first.raw, `"user_id":"2"`)
-	require.Contains(t, get("latest&cursor="+as[string](t, first.body["next_cursor"])).raw, `"user_id":"3"`)
-	for _, query := range []string{"oldest", "id&cursor=" + as[string](t, first.body["next_cursor"]), "latest&cursor=x"} {
-		require.Equal(t, 400, get(query).status, query)
-	}
 }

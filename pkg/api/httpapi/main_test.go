@@ -152,7 +152,7 @@ func newFixture(tb testing.TB, change ...func(*Config)) *fixture {
 	guard, err := visibility.New(visibility.Config{Source: f.catalog, Cache: time.Second, MaxEntries: 10_000, Stale: time.Minute})
 	require.NoError(tb, err)
 	cfg := Config{
-		Service: f.service, Guard: guard, Catalog: f.catalog, Auth: f.auth, Versions: f.versions, Types: likes.DefaultItemTypes(),
+		Service: f.service, ByTime: oracle, Guard: guard, Catalog: f.catalog, Auth: f.auth, Versions: f.versions, Types: likes.DefaultItemTypes(),
 		Health: NewHealth(logger, nil), Limits: DefaultLimits(), Logger: logger, Erase: f.erase, Activity: someActivity(),
 	}
 	for _, c := range change {

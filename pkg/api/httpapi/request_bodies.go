@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strconv"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/latestlikers"
 )
 
 // The shapes of the bodies, and of the entries of their lists.
@@ -20,6 +22,7 @@ var (
 	viewShape   = shape{itemMembers, []string{"user_id", "counter", "event_id"}}
 	viewsShape  = shape{[]string{"items"}, []string{"user_id", "counter", "event_id"}}
 	countsShape = shape{[]string{"items"}, []string{"user_id", "counter_types"}}
+	feedShape   = shape{[]string{"items"}, []string{"user_id", "counter_types", "likers"}}
 	hasShape    = shape{[]string{"item_type", "item_ids"}, []string{"user_id", "counter"}}
 	batchShape  = shape{required: []string{"ops"}}
 	opShape     = shape{[]string{"item_id", "item_type", "user_id", "action"}, []string{"counter"}}
@@ -38,6 +41,7 @@ type params struct {
 	counter  likes.Counter
 	counters []likes.Counter
 	event    likes.EventID
+	likers   int
 }
 
 // params reads an object of one of the shapes above, except for a batch.
@@ -63,6 +67,8 @@ func (d *decoder) params(s shape) (p params, err error) {
 			p.items, err = d.itemIDs()
 		case "counter_types":
 			p.counters, err = d.counterTypes()
+		case "likers":
+			p.likers, err = d.likers()
 		}
 		return err
 	})
@@ -130,6 +136,20 @@ func (d *decoder) counterTypes() (all []likes.Counter, err error) {
 		return d.check(err)
 	})
 	return all, err
+}
+
+// likers reads how many likers a feed shows for each item.
+func (d *decoder) likers() (int, error) {
+	const want = "a number from 0 to 3"
+	text, err := d.value(want, '0')
+	if err != nil {
+		return 0, err
+	}
+	n, err := strconv.Atoi(string(text))
+	if err != nil || n < 0 || n > latestlikers.MaxShown {
+		return 0, d.fail("want %s", want)
+	}
+	return n, nil
 }
 
 // idText reads an id as a string or as plain digits. A sign, fraction or exponent is rejected, never rounded.

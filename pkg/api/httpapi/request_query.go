@@ -139,6 +139,16 @@ func (q *query) itemType(types *likes.ItemTypes) (likes.ItemType, error) {
 	return t, nil
 }
 
+// optionalItemType is like itemType, but returns 0 if none is given.
+func (q *query) optionalItemType(types *likes.ItemTypes) (likes.ItemType, error) {
+	_, long := q.get("item_type")
+	_, short := q.get("type")
+	if !long && !short {
+		return 0, nil
+	}
+	return q.itemType(types)
+}
+
 // item parses the parameters item_id and item_type.
 func (q *query) item(types *likes.ItemTypes) (likes.Item, error) {
 	id, err := q.id(ids.Items, "item_id", true)

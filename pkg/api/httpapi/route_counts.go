@@ -10,7 +10,14 @@ import (
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/latestlikers"
 	"likectl/pkg/serving/page"
+)
+
+// The parameters of GET /v1/counts and GET /v1/reactions.
+var (
+	countsQuery = []string{"item_ids", "item_type", "type", "counter_types", "user_id"}
+	feedQuery   = append(slices.Clone(countsQuery), "likers")
 )
 
 // count answers GET /v1/count.
@@ -69,7 +76,7 @@ func (a *API) count(ctx context.Context, c *call) error {
 func (a *API) counts(reactions bool) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
 		start := time.Now()
-		body, err := a.countsInput(c)
+		body, err := a.countsInput(c, reactions)
 		if err != nil {
 			return err
 		}
@@ -108,6 +115,9 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 		if reactions {
 			b = c.appendReactions(b, &r, p)
 		}
+		if body.likers > 0 {
+			b = c.appendLikers(ctx, b, &r, p, body.likers)
+		}
 		b = totals.appendOrigin(b)
 		b = strconv.AppendInt(append(b, `,"took_ms":`...), time.Since(start).Milliseconds(), 10)
 		b = append(b, '}')
@@ -116,11 +126,17 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 	}
 }
 
-func (a *API) countsInput(c *call) (params, error) {
-	if c.r.Method == http.MethodPost {
-		return c.decoder().params(countsShape)
+// countsInput reads the parameters of /v1/counts, and with feed those of /v1/reactions.
+func (a *API) countsInput(c *call, feed bool) (params, error) {
+	members, names := countsShape, countsQuery
+	if feed {
+		members, names = feedShape, feedQuery
 	}
-	q, err := c.query("item_ids", "item_type", "type", "counter_types", "user_id")
+	if c.r.Method == http.MethodPost {
+		return c.decoder().params(members)
+	}
+
+	q, err := c.query(names...)
 	if err != nil {
 		return params{}, err
 	}
@@ -133,7 +149,14 @@ func (a *API) countsInput(c *call) (params, error) {
 		return params{}, err
 	}
 	counters, err := q.counters()
-	return params{items: items, user: likes.UserID(user), counters: counters}, err
+	if err != nil {
+		return params{}, err
+	}
+	p := params{items: items, user: likes.UserID(user), counters: counters}
+	if feed {
+		p.likers, err = q.number("likers", 0, latestlikers.MaxShown, 0)
+	}
+	return p, err
 }
 
 // hasLiked answers GET and POST /v1/has_liked.

@@ -64,16 +64,16 @@ type followedPage struct {
 }
 
 // listable returns the items whose likers the viewer could get from /v1/likers.
-func (c *call) listable(ctx context.Context, counter likes.Counter, viewer likes.UserID, items []likes.Item) (listable []likes.Item, err error) {
+func (c *call) listable(ctx context.Context, counter likes.Counter, viewer likes.UserID, items []likes.Item) ([]likes.Item, error) {
 	decisions, err := c.decideVisibility(ctx, viewer, items)
-	for i := 0; err == nil && i < len(items); i++ {
-		allowed := decisions.At(i).CountsShown
-		if allowed {
-			allowed, err = c.listsLikers(ctx, counter, viewer, items[i])
-		}
-		if allowed {
-			listable = append(listable, items[i])
+	if err != nil {
+		return nil, err
+	}
+	var counted []likes.Item
+	for i, item := range items {
+		if decisions.At(i).CountsShown {
+			counted = append(counted, item)
 		}
 	}
-	return listable, err
+	return c.api.withOpenLikers(ctx, counter, viewer, counted)
 }

@@ -14,9 +14,6 @@ import (
 // defaultPage is the default page size.
 const defaultPage = 100
 
-// maxRefills limits the further reads that replace the invisible items of a page. They cover at least 1,500 likes.
-const maxRefills = 4
-
 // maxCursor limits a cursor's length.
 const maxCursor = 1024
 
@@ -26,6 +23,8 @@ type listing struct {
 	from    likes.Cursor
 	limit   int
 	latest  bool
+	// itemType, if not 0, limits a user's likes to one type.
+	itemType likes.ItemType
 	// seen holds the versions that the client sent in Like-Min-Version.
 	seen []likes.Version
 }
@@ -36,6 +35,11 @@ func (l *listing) in(ctx context.Context) context.Context {
 		return pages.Exact(ctx, l.seen...)
 	}
 	return ctx
+}
+
+// ofUser names a list of the user's likes in its cursors.
+func (l *listing) ofUser(user likes.UserID) likes.Edge {
+	return likes.Edge{Counter: l.counter, Item: likes.Item{Type: l.itemType}, User: user}
 }
 
 // listing parses the parameters that all listings share.
@@ -91,11 +95,11 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	allowed, err := c.listsLikers(ctx, l.counter, viewer, item)
+	open, err := a.withOpenLikers(ctx, l.counter, viewer, []likes.Item{item})
 	if err != nil {
 		return err
 	}
-	if !allowed || !decision.CountsShown { // the list would reveal a hidden count
+	if len(open) == 0 || !decision.CountsShown { // the list would reveal a hidden count
 		c.respond(&likersPage{Hidden: true})
 		return nil
 	}
@@ -160,89 +164,6 @@ func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, view
 	}
 }
 
-// likedBy answers GET /v1/me/likes.
-func (a *API) likedBy(ctx context.Context, c *call) error {
-	q, err := c.query("user_id", "counter", "cursor", "limit", "order")
-	if err != nil {
-		return err
-	}
-	named, err := q.id(ids.Users, "user_id", false)
-	if err != nil {
-		return err
-	}
-	user, err := c.actor(likes.UserID(named))
-	if err != nil {
-		return err
-	}
-	l, err := c.listing(&q)
-	if err != nil {
-		return err
-	}
-
-	if user, err = c.findUser(ctx, user); err != nil {
-		return err
-	}
-	page, next, err := a.shownLikes(ctx, c, l, user)
-	if err != nil {
-		return err
-	}
-
-	body := likesPage{Likes: make([]likedItem, len(page)), NextCursor: next}
-	for i, m := range page {
-		body.Likes[i] = likedItem{ItemID: c.itemText(m.Edge.Item.ID), ItemType: a.cfg.Types.Name(m.Edge.Item.Type), LikedAt: likedAt(m)}
-	}
-	c.respond(&body)
-	return nil
-}
-
-// shownLikes returns the next page of a user's likes. It reads more likes to replace those of invisible items.
-func (a *API) shownLikes(ctx context.Context, c *call, l listing, user likes.UserID) ([]likes.Member, likes.Cursor, error) {
-	shown, next, err := a.visibleLikes(ctx, c, l, user)
-	if err != nil {
-		return nil, "", err
-	}
-	for i := 0; i < maxRefills && len(shown) < l.limit && next != ""; i++ {
-		refill := l
-		refill.from = next
-		refill.limit = max(l.limit, defaultPage<<i)
-		more, after, err := a.visibleLikes(ctx, c, refill, user)
-		if err != nil {
-			break // the page is valid so far, and the next one reports the failure
-		}
-		shown = append(shown, more...)
-		next = after
-	}
-	if len(shown) <= l.limit {
-		return shown, next, nil
-	}
-	shown = shown[:l.limit]
-	last := shown[l.limit-1]
-	if l.latest {
-		return shown, pages.LatestCursor(likes.Edge{Counter: l.counter, User: user}, last), nil
-	}
-	return shown, pages.LikedByCursor(l.counter, user, last.Edge.Item), nil
-}
-
-// visibleLikes reads one page of a user's likes, and drops the items that the user may not see.
-func (a *API) visibleLikes(ctx context.Context, c *call, l listing, user likes.UserID) (page []likes.Member, next likes.Cursor, err error) {
-	err = c.page(ctx, &l, func(ctx context.Context) (err error) {
-		if l.latest {
-			page, next, err = a.latestLikes(ctx, &l, user)(l.from, l.limit)
-		} else {
-			page, next, err = a.cfg.Service.LikedBy(ctx, l.counter, user, l.from, l.limit)
-		}
-		return err
-	})
-	if err != nil {
-		return nil, "", err
-	}
-	if page, err = c.loadTextIDs(ctx, ids.Items, page); err != nil {
-		return nil, "", err
-	}
-	page, err = a.filterVisible(ctx, c, user, page)
-	return page, next, err
-}
-
 type likersPage struct {
 	Hidden     bool         `json:"hidden,omitzero"`
 	Likers     []liker      `json:"likers"`
@@ -252,17 +173,6 @@ type likersPage struct {
 type liker struct {
 	UserID  string     `json:"user_id"`
 	LikedAt *time.Time `json:"liked_at"`
-}
-
-type likesPage struct {
-	Likes      []likedItem  `json:"likes"`
-	NextCursor likes.Cursor `json:"next_cursor"`
-}
-
-type likedItem struct {
-	ItemID   string     `json:"item_id"`
-	ItemType string     `json:"item_type"`
-	LikedAt  *time.Time `json:"liked_at"`
 }
 
 // likedAt returns the time of a like, or nil if it was imported without one.

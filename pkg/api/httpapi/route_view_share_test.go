@@ -190,7 +190,7 @@ func TestMyLikes_InPages(t *testing.T) {
 	f.service.calls = 0
 	for query, says := range map[string]string{
 		"?counter=views": "counter: views is not a set counter", "?limit=0": "limit: ", "?limit=1001": "limit: ", "?user_id=43": "user_id: not allowed",
-		"?cursor=" + strings.Repeat("x", 1025): "cursor: ", "?item_type=post": "is unknown",
+		"?cursor=" + strings.Repeat("x", 1025): "cursor: ", "?item_id=1": "is unknown",
 	} {
 		a := f.do(f.request("GET", "/v1/me/likes"+query, "", user))
 		require.Equal(t, 400, a.status, query)

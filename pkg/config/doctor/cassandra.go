@@ -35,6 +35,10 @@ func (r *Report) cassandra(ctx context.Context, cfg config.Config) {
 		} else {
 			r.ok(check, fmt.Sprintf("%v, version %s, %d nodes in %s", c, found.Version, found.Nodes, c.Datacenter), "edges are read and written at LOCAL_QUORUM")
 		}
+		if filled, err := cassandra.FilledByTime(ctx, c); err == nil && !filled {
+			r.bad(Warn, "cassandra index", "the index of likers by time is incomplete",
+				"no like is at risk, but the latest likers are slow, and fail for large items", "likectl schema up, once every instance runs this release")
+		}
 		r.keyspace(c, found)
 	}
 }

@@ -137,7 +137,7 @@ var essential = regexp.MustCompile(`^select|^execute|^(insert|update) on (edges|
 // indexes reports missing and invalid indexes.
 func (r *Report) indexes(cfg config.Config, found *postgres.Inspection) {
 	const means = "no like is at risk, but the queries that need them are slow"
-	unneeded := map[string]bool{"edges_by_time": !cfg.Lists.LatestLikers || cfg.Needs().Registers, "text_ids_by_name": cfg.Needs().Log}
+	unneeded := map[string]bool{"text_ids_by_name": cfg.Needs().Log}
 	if unbuilt := slices.DeleteFunc(slices.Clone(found.Unbuilt), func(name string) bool { return unneeded[name] }); len(unbuilt) > 0 {
 		r.bad(Warn, "postgres indexes", "missing or invalid: "+strings.Join(unbuilt, ", "), means, "likectl schema up, which builds them without blocking likes")
 	}

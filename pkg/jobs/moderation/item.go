@@ -65,12 +65,6 @@ func (s Stores) LookUpItem(ctx context.Context, q Query) (found Item, err error)
 		return found, err
 	}
 
-	var index listing.ByTime
-	if s.ByTime != nil {
-		if index, err = s.ByTime(ctx); err != nil {
-			return found, err
-		}
-	}
 	var withEdges []store.Key
 	recent := newest{limit: q.Limit}
 	for _, c := range s.shownCounters() {
@@ -78,7 +72,7 @@ func (s Stores) LookUpItem(ctx context.Context, q Query) (found Item, err error)
 		count, err := s.count(ctx, k)
 		if err == nil && c.IsSet() {
 			withEdges = append(withEdges, k)
-			err = s.addLikers(ctx, index, k, &recent)
+			err = s.addLikers(ctx, k, &recent)
 		}
 		if err != nil {
 			return found, err
@@ -148,16 +142,11 @@ func (s Stores) dailyCounts(ctx context.Context, k store.Key, days int) (_ []Day
 	return tables.Map(counts, func(d toplists.DayCount) Day { return Day{d.Date.Format(time.DateOnly), d.Count} }), ""
 }
 
-func (s Stores) addLikers(ctx context.Context, index listing.ByTime, k store.Key, to *newest) error {
-	if index == nil {
-		_, err := to.scan(func(after likes.Edge) ([]likes.Member, error) {
-			return s.Edges.Likers(ctx, k.Counter, k.Item, after.User, likes.MaxPage)
-		})
+func (s Stores) addLikers(ctx context.Context, k store.Key, to *newest) error {
+	pages, err := listing.LatestLikers(ctx, s.Edges, k.Counter, []likes.Item{k.Item}, listing.Start(), to.limit)
+	if err != nil {
 		return err
 	}
-	page, err := listing.UndatedLast(listing.Start(), to.limit, func(after likes.Member, limit int) ([]likes.Member, error) {
-		return index.LatestLikers(ctx, k.Counter, k.Item, after, limit)
-	})
-	to.add(page)
-	return err
+	to.add(pages[0])
+	return nil
 }

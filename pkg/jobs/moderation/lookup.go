@@ -79,9 +79,9 @@ type newest struct {
 }
 
 func (n *newest) add(page []likes.Member) {
-	n.members, _ = listing.ScanLatest(listing.Start(), n.limit, func(likes.Cursor) ([]likes.Member, likes.Cursor, error) {
-		return append(page, n.members...), "", nil
-	})
+	n.members = append(n.members, page...)
+	slices.SortFunc(n.members, listing.NewestThenUndated)
+	n.members = n.members[:min(len(n.members), n.limit)]
 }
 
 // scan adds a listing, and returns how many edges it has read.

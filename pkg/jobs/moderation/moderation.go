@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/listing"
 )
 
 // Moderator is implemented by [Stores] and by the client of the admin API.
@@ -36,8 +35,6 @@ type Stores struct {
 	Topic   func(context.Context, likes.Item) (string, error)
 	// History is nil without the top lists.
 	History func(ctx context.Context, key store.Key, days int) ([]toplists.DayCount, error)
-	// ByTime is nil without an index of likers by time.
-	ByTime func(context.Context) (listing.ByTime, error)
 }
 
 func (s Stores) parseItem(ctx context.Context, text string) (likes.Item, error) {

@@ -29,7 +29,7 @@ type Container struct {
 	testcontainers.Container
 	// Client is a client of the service.
 	Client *likectl.Client
-	// URL and Secret are for an application that calls [likectl.Dial] itself. Other containers on the same network use port 8080.
+	// URL and Secret are for an application that calls [likectl.New] itself. Other containers on the same network use port 8080.
 	URL    string
 	Secret []byte
 }

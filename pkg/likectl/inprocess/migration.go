@@ -20,7 +20,7 @@ import (
 
 const heartbeatEvery = 5 * time.Second
 
-var errMoved = likes.Errorf(likes.ErrInvalid, "the database belongs to a higher tier or is being migrated; serve it with the likectl binary, and use likectl.Dial")
+var errMoved = likes.Errorf(likes.ErrInvalid, "the database belongs to a higher tier or is being migrated; serve it with the likectl binary, and use likectl.New")
 
 // record is the part of migrate.Record that says which tier serves. That package links every backend.
 type record struct {

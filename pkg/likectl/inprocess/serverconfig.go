@@ -62,7 +62,6 @@ func (w *wiring) serverSettings() section {
 		"items":      section{"types": w.types, "registered": policy.Registered, "refuse_own": names(policy.RefuseOwn)},
 		"counters":   p.Counters,
 		"likers":     section{"everyone": public, "owner": names(ownersOnly), "service": names(policy.ServiceLikers)},
-		"lists":      section{"latest_likers": w.ByTime != nil},
 		"changes":    section{"enabled": w.options.Changes, "retention": duration(p.Features.Retention())},
 		"top":        section{"enabled": w.options.Top},
 		"erase":      section{"api": true, "log_retention": duration(policy.LogRetention), "backup_retention": duration(policy.BackupRetention)},

@@ -78,7 +78,8 @@ func (w *wiring) startTier(ctx context.Context) error {
 		_, erased, err := w.Store.Erasure(ctx, user)
 		return erased, err
 	}}
-	w.http.Service, w.http.Writer = tier, &writerules.Writer{Next: shares.Apply, Groups: writerules.NewGroups(w.profile.Counters.Groups()), Edges: w.Store}
+	w.http.Service, w.http.ByTime = tier, tier
+	w.http.Writer = &writerules.Writer{Next: shares.Apply, Groups: writerules.NewGroups(w.profile.Counters.Groups()), Edges: w.Store}
 	return nil
 }
 
@@ -189,7 +190,6 @@ func (w *wiring) startAPI(context.Context) (err error) {
 	c.MergeTargets = catalog{w.Store}.merges().Targets
 	c.Draining = func() bool { return w.stopped.Load() != nil }
 	c.Catalog = catalog{w.Store}
-	c.ByTime = w.ByTime
 	c.Health = httpapi.NewHealth(w.log, nil)
 	c.Limits = httpapi.DefaultLimits()
 	c.Logger = w.log

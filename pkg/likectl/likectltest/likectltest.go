@@ -43,7 +43,7 @@ type Options struct {
 // Service is a running service and its client.
 type Service struct {
 	*likectl.Client
-	// URL and Secret are for an application that calls [likectl.Dial] itself.
+	// URL and Secret are for an application that calls [likectl.New] itself.
 	URL    string
 	Secret []byte
 }

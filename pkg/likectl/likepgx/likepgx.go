@@ -51,11 +51,6 @@ func Pool(pool *pgxpool.Pool, schema string, secret []byte) inprocess.Database {
 		} else if err != nil {
 			return b, err
 		}
-		b = backend.Backend{Store: db, Engine: "postgres", Secret: secret, Registry: db, Schema: schema, Lanes: int(pool.Config().MaxConns) / 4}
-		indexed, err := db.IndexedByTime(ctx)
-		if indexed {
-			b.ByTime = db
-		}
-		return b, err
+		return backend.Backend{Store: db, Engine: "postgres", Secret: secret, Registry: db, Schema: schema, Lanes: int(pool.Config().MaxConns) / 4}, nil
 	}
 }

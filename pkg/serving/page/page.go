@@ -124,3 +124,11 @@ func (p *Page) Reacted(item, counter int) bool {
 func (p *Page) Owner(ctx context.Context, item int) (likes.UserID, error) {
 	return p.check.Owner(ctx, p.keys[item], p.Stale)
 }
+
+// Key returns an item with its stored key.
+func (p *Page) Key(item int) likes.Item { return p.keys[item] }
+
+// CachedBlocks is [visibility.Check.CachedBlocks] for the page's viewer.
+func (p *Page) CachedBlocks(users []likes.UserID, out []bool) bool {
+	return p.check.CachedBlocks(likes.UserID(p.Viewer.Key()), users, out)
+}

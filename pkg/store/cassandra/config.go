@@ -35,8 +35,6 @@ type Config struct {
 	Timeout time.Duration
 	// AllowUnsafe accepts nodes that acknowledge a write before it is on their disk.
 	AllowUnsafe bool
-	// ByTime makes the store reject a keyspace in which [IndexByTime] has not created its table.
-	ByTime bool
 	// SchemaUp is the command that error messages suggest for creating the keyspace.
 	SchemaUp string
 	Logger   *slog.Logger

@@ -15,7 +15,7 @@
 //	table        partition key                     clustering                 used for
 //	item_likes   counter, item type, item, stripe  user                       counting, likers, reconcile, export
 //	user_likes   user                              counter, item type, item   has_liked, a user's likes, erasure
-//	item_latest  as item_likes                     time, user (descending)    order=latest, with lists.latest_likers
+//	item_latest  as item_likes                     time, user (descending)    latest likers
 //
 // The cell is the column state. It has 9 bytes: the flag, and the time in microseconds since 1970.
 //

@@ -2,43 +2,32 @@ package cassandra
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/gocql/gocql"
 
-	"likectl/pkg/base/progress/forecast"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/listing"
 )
 
-// latestTable names an optional table that holds the current likes from item_likes, ordered by time. A Store keeps the
-// table up to date if the table exists when the Store first connects. Both tables have the same partition key, so one
-// batch writes them at once.
+// The table item_latest holds the current likes from item_likes, ordered by time. Both tables have the same partition key,
+// so one batch writes them at once.
 const (
 	latestTable  = "item_latest"
-	createLatest = `CREATE TABLE IF NOT EXISTS %s.item_latest (
-		counter smallint, item_type smallint, item_id bigint, stripe smallint, liked_at bigint, user_id bigint,
-		PRIMARY KEY ((counter, item_type, item_id, stripe), liked_at, user_id)
-	) WITH CLUSTERING ORDER BY (liked_at DESC, user_id DESC) AND compaction = {'class': 'LeveledCompactionStrategy'}`
-
 	insertLatest = "INSERT INTO item_latest (counter, item_type, item_id, stripe, liked_at, user_id) VALUES (?, ?, ?, ?, ?, ?) USING TIMESTAMP ?"
 	ofLatest     = ofItem + " AND stripe = ? AND liked_at = ? AND user_id = ?"
+
+	// latestPartitions limits the partitions of one read. ScyllaDB refuses more.
+	latestPartitions = 100
+
+	// maxScanned limits the edges of an item that are read while item_latest is incomplete.
+	maxScanned = 10_000
 )
 
-// filledRow is the key of a marker row that is written once item_latest is complete. It uses counter 0, which no
-// real row has.
-var filledRow = itemArgs(store.Key{}, 0, int64(0), int64(0))
-
-// previous returns the state of each edge before its write in rs. Only the table item_latest needs these states, so
-// previous returns nil if the keyspace lacks that table.
+// previous reads the state of each edge before its write in rs, which tells the row of item_latest to delete.
 func (s *Store) previous(ctx context.Context, rs []store.SlotEdge) ([]likes.Register, error) {
-	if !s.byTime.Load() {
-		return nil, nil
-	}
 	edges, old := make([]likes.Edge, len(rs)), make([]likes.Register, len(rs))
 	for i, r := range rs {
 		edges[i] = r.Edge
@@ -71,72 +60,68 @@ func (s *Store) putByTime(batch *gocql.Batch, r store.SlotEdge, old likes.Regist
 	}
 }
 
-// LatestLikers implements [listing.ByTime] with one statement over all stripes.
-func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) (page []likes.Member, err error) {
-	stripes := make([]int, max(1, s.cfg.Stripes))
-	for i := range stripes {
-		stripes[i] = i
+// LatestLikers implements [store.Registers]. Each statement reads all stripes of a few items of one type, and the
+// statements run at the same time.
+func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, items []likes.Item, after likes.Member, limit int) ([][]likes.Member, error) {
+	filled, err := s.isFilled(ctx)
+	if err != nil {
+		return nil, err
 	}
-	err = s.readLikers(ctx, "read the latest likers", func(ctx context.Context, on *gocql.Session) error {
-		rows := on.Query("SELECT liked_at, user_id FROM item_latest"+ofItem+" AND stripe IN ? AND (liked_at, user_id) < (?, ?) PER PARTITION LIMIT ?",
-			itemArgs(store.Key{Counter: c, Item: item}, stripes, after.LikedAt.UnixMicro(), int64(after.Edge.User), limit)...).PageSize(0).WithContext(ctx).Iter()
-		page = nil
-		for at, user := int64(0), int64(0); rows.Scan(&at, &user); {
-			page = append(page, likes.Member{Edge: likes.Edge{Counter: c, Item: item, User: likes.UserID(user)}, LikedAt: time.UnixMicro(at).UTC()})
+	if !filled {
+		return s.scanLatest(ctx, c, items, after, limit)
+	}
+
+	const cql = "SELECT item_id, liked_at, user_id FROM item_latest WHERE counter = ? AND item_type = ? AND item_id IN ? AND stripe IN ? " +
+		"AND (liked_at, user_id) < (?, ?) PER PARTITION LIMIT ?"
+	stripes := s.allStripes()
+	groups := byPartition(len(items), max(1, latestPartitions/len(stripes)), func(i int) likes.ItemType { return items[i].Type })
+	pages := make([][]likes.Member, len(items))
+	err = s.readLikers(ctx, "read the latest likers", len(groups), func(ctx context.Context, on *gocql.Session, g int) error {
+		itemType := items[groups[g][0]].Type
+		ids := make([]int64, len(groups[g]))
+		for n, i := range groups[g] {
+			ids[n] = int64(items[i].ID)
+		}
+
+		// Without paging, Cassandra reads the partitions at the same time.
+		first := stripe{Key: store.Key{Counter: c, Item: items[groups[g][0]]}}
+		query := on.Query(cql, int16(c), int16(itemType), ids, stripes, after.LikedAt.UnixMicro(), int64(after.Edge.User), limit)
+		rows := query.RoutingKey(first.routingKey()).PageSize(0).WithContext(ctx).Iter()
+		found := map[likes.ItemID][]likes.Member{}
+		for id, at, user := int64(0), int64(0), int64(0); rows.Scan(&id, &at, &user); {
+			e := likes.Edge{Counter: c, Item: likes.Item{Type: itemType, ID: likes.ItemID(id)}, User: likes.UserID(user)}
+			found[e.Item.ID] = append(found[e.Item.ID], likes.Member{Edge: e, LikedAt: time.UnixMicro(at).UTC()})
+		}
+
+		for _, i := range groups[g] {
+			all := slices.SortedFunc(slices.Values(found[items[i].ID]), listing.Newest)
+			pages[i] = all[:min(len(all), limit)]
 		}
 		return rows.Close()
 	})
-	slices.SortFunc(page, listing.Newest)
-	return page[:min(len(page), limit)], err
+	return pages, err
 }
 
-// IndexByTime creates and fills the table that LatestLikers needs, and reports whether the table was missing or
-// incomplete. A Store that was opened before the table existed does not update it, and must not write during this call.
-// It reports to scan, and stops if that refuses the fill.
-func IndexByTime(ctx context.Context, c Config, scan *forecast.Scan) (made bool, err error) {
-	c.Timeout = max(c.Timeout, schemaTimeout)
-	on, err := connect(c, c.Keyspace)
-	if err != nil {
-		return false, err
-	}
-	defer on.Close()
-	err = on.Query(fmt.Sprintf(createLatest, c.Keyspace)).WithContext(ctx).Exec()
-	if err == nil {
-		err = on.Query("SELECT user_id FROM item_latest"+ofLatest, filledRow...).WithContext(ctx).Scan(new(int64))
-	}
-	if made = errors.Is(err, gocql.ErrNotFound); made {
-		s := &Store{cfg: c}
-		s.session.Store(on)
-		if err = s.fillByTime(ctx, scan); err == nil {
-			err = on.Query(insertLatest, append(slices.Clone(filledRow), time.Now().UnixMicro())...).WithContext(ctx).Exec()
+// scanLatest is LatestLikers for a keyspace that [FillByTime] has yet to index. It reads all edges of each item.
+func (s *Store) scanLatest(ctx context.Context, c likes.Counter, items []likes.Item, after likes.Member, limit int) ([][]likes.Member, error) {
+	pages := make([][]likes.Member, len(items))
+	for i, item := range items {
+		rs, more, err := s.ByItem(ctx, store.Key{Counter: c, Item: item}, 0, maxScanned)
+		if err != nil {
+			return nil, err
 		}
-	}
-	if errors.Is(err, forecast.ErrTooSlow) {
-		return false, fmt.Errorf("index the likers of %v by time: %w", c, err)
-	}
-	if err != nil {
-		return false, likes.Errorf(likes.ErrUncertain, "index the likers of %v by time; it is safe to run the command again: %w", c, err)
-	}
-	return made, nil
-}
+		if more {
+			return nil, likes.Errorf(likes.ErrInvalid, "order: latest needs an index for an item with more than %d likers; run `likectl schema up` to complete it", maxScanned)
+		}
 
-func (s *Store) fillByTime(ctx context.Context, scan *forecast.Scan) error {
-	total, err := s.EstimateRows(ctx)
-	scan.Expect(total)
-	for cursor, more := []byte(nil), true; more && err == nil; more = len(cursor) > 0 {
-		var rs []store.SlotEdge
-		if rs, cursor, err = s.Scan(ctx, cursor, likes.MaxPage); err != nil {
-			break
+		var liked []likes.Member
+		for _, r := range rs {
+			if r.Liked {
+				liked = append(liked, likes.Member{Edge: r.Edge, LikedAt: r.LikedAt})
+			}
 		}
-		if err := scan.Add(len(rs)); err != nil {
-			return err
-		}
-		rs = slices.DeleteFunc(rs, func(r store.SlotEdge) bool { return !r.Liked })
-		err = s.do(ctx, "index edges", likes.ErrUncertain, len(rs), func(ctx context.Context, on *gocql.Session, i int) error {
-			batch := on.NewBatch(gocql.UnloggedBatch).WithContext(ctx)
-			s.putByTime(batch, rs[i], likes.Register{})
-			return on.ExecuteBatch(batch)
-		})
+		after.Edge.Counter, after.Edge.Item = c, item
+		pages[i] = listing.KeepNewest(nil, liked, after, limit)
 	}
-	return err
+	return pages, nil
 }

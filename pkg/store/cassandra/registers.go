@@ -31,6 +31,14 @@ func (s *Store) stripeOf(e likes.Edge) stripe {
 	return stripe{store.KeyOf(e), shard.Stripe(e.User, s.cfg.Stripes)}
 }
 
+func (s *Store) allStripes() []int {
+	stripes := make([]int, max(1, s.cfg.Stripes))
+	for i := range stripes {
+		stripes[i] = i
+	}
+	return stripes
+}
+
 func itemArgs(k store.Key, more ...any) []any {
 	return append([]any{int16(k.Counter), int16(k.Item.Type), int64(k.Item.ID)}, more...)
 }
@@ -93,10 +101,11 @@ func (s *Store) GetOfUser(ctx context.Context, c likes.Counter, user likes.UserI
 
 // Put implements [store.Registers]. It sends unlogged batches, in which the rows of one partition are
 // a single write to its replicas.
-func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
-	old, err := s.previous(ctx, rs)
-	if err != nil {
-		return err
+func (s *Store) Put(ctx context.Context, rs []store.SlotEdge, old ...likes.Register) (err error) {
+	if old == nil {
+		if old, err = s.previous(ctx, rs); err != nil {
+			return err
+		}
 	}
 
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
@@ -115,9 +124,7 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 		if g < len(items) {
 			for _, i := range items[g] {
 				s.putByItem(batch, rs[i])
-				if old != nil {
-					s.putByTime(batch, rs[i], old[i])
-				}
+				s.putByTime(batch, rs[i], old[i])
 			}
 		} else {
 			for _, i := range users[g-len(items)] {
@@ -153,12 +160,9 @@ const usingMaxTimestamp = " USING TIMESTAMP 9223372036854775806"
 // share may have more rows. The page then ends at that stripe's last returned row, so that no user is skipped.
 // Without paging, Cassandra reads the stripes at the same time.
 func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) (rs []store.SlotEdge, more bool, err error) {
-	stripes := make([]int, max(1, s.cfg.Stripes))
-	for i := range stripes {
-		stripes[i] = i
-	}
+	stripes := s.allStripes()
 	each := limit*5/4/len(stripes) + 8
-	err = s.readLikers(ctx, "read likers", func(ctx context.Context, on *gocql.Session) (err error) {
+	err = s.readLikers(ctx, "read likers", 1, func(ctx context.Context, on *gocql.Session, _ int) (err error) {
 		const cql = registerColumns + "item_likes" + ofItem + " AND stripe IN ? AND user_id > ? PER PARTITION LIMIT ?"
 		rs, err = collect(on.Query(cql, itemArgs(k, stripes, int64(after), each)...).PageSize(0).WithContext(ctx).Iter())
 		return err

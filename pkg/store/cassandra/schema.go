@@ -26,6 +26,10 @@ var tables = []struct{ name, create string }{
 		user_id bigint, counter smallint, item_type smallint, item_id bigint, state blob,
 		PRIMARY KEY ((user_id), counter, item_type, item_id)
 	) WITH CLUSTERING ORDER BY (counter ASC, item_type ASC, item_id DESC) AND compaction = {'class': 'LeveledCompactionStrategy'}`},
+	{latestTable, `CREATE TABLE IF NOT EXISTS %s.item_latest (
+		counter smallint, item_type smallint, item_id bigint, stripe smallint, liked_at bigint, user_id bigint,
+		PRIMARY KEY ((counter, item_type, item_id, stripe), liked_at, user_id)
+	) WITH CLUSTERING ORDER BY (liked_at DESC, user_id DESC) AND compaction = {'class': 'LeveledCompactionStrategy'}`},
 }
 
 // schemaTimeout is the time allowed for a schema change, unless the configured timeout is longer.
@@ -48,7 +52,6 @@ type Found struct {
 	RestrictsTimestamps bool
 
 	scylla bool
-	byTime bool // the keyspace has latestTable
 }
 
 // Replicas returns how many nodes of a data centre have each row, and the other data centres that
@@ -79,9 +82,6 @@ func (f Found) Refusal(c Config) error {
 	switch {
 	case len(f.Missing) > 0:
 		return likes.Errorf(likes.ErrInvalid, "%v lacks the tables %v; nothing was changed; run `%s`", c, f.Missing, cmp.Or(c.SchemaUp, "likectl schema up"))
-	case c.ByTime && !f.byTime:
-		return likes.Errorf(likes.ErrInvalid, "%v lacks the table that lists.latest_likers needs; nothing was changed; stop the aggregators and run `%s`",
-			c, cmp.Or(c.SchemaUp, "likectl schema up"))
 	case n == 0:
 		return likes.Errorf(likes.ErrInvalid, "%v has no replicas in data centre %q; set cassandra.datacenter, or alter the keyspace", c, c.Datacenter)
 	case f.RestrictsTimestamps:
@@ -125,7 +125,6 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 	}
 
 	existing := column("SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?", c.Keyspace)
-	f.byTime = slices.Contains(existing, latestTable)
 	for _, t := range tables {
 		if !slices.Contains(existing, t.name) {
 			f.Missing = append(f.Missing, t.name)
@@ -185,6 +184,12 @@ func SchemaUp(ctx context.Context, c Config) (made []string, err error) {
 
 	for _, cql := range statements { // after each statement, the driver waits for schema agreement
 		if err := s.Query(cql).WithContext(ctx).Exec(); err != nil {
+			return nil, likes.Errorf(likes.ErrUncertain, "make the schema of %v; it is safe to run the command again: %w", c, err)
+		}
+	}
+
+	if len(found.Missing) == len(tables) { // there are no likes to index
+		if err := markFilled(ctx, s, c.Keyspace); err != nil {
 			return nil, likes.Errorf(likes.ErrUncertain, "make the schema of %v; it is safe to run the command again: %w", c, err)
 		}
 	}

@@ -23,13 +23,14 @@ type Store struct {
 	cfg      Config
 	session  atomic.Pointer[gocql.Session]             // nil while the store is not connected
 	policy   atomic.Pointer[gocql.HostSelectionPolicy] // the session's host selection policy
-	byTime   atomic.Bool                               // true if the keyspace has latestTable
 	health   atomic.Pointer[health]                    // latest probe results; nil if the nodes are not probed
 	slow     atomic.Bool                               // true if a statement was slow since the last probes
 	unwatch  context.CancelFunc
 	watching sync.WaitGroup
 	dialing  sync.Mutex
 	closed   bool // guarded by dialing
+
+	seenFilled atomic.Pointer[time.Time] // when item_latest was last found complete
 }
 
 var _ store.Registers = (*Store)(nil)
@@ -47,6 +48,17 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	}
 	ctx, s.unwatch = context.WithCancel(context.WithoutCancel(ctx))
 	s.watching.Go(func() { s.watch(ctx) })
+	return s, nil
+}
+
+// connectOnce returns a store for a short job, which neither checks the schema nor reconnects. The caller closes its session.
+func connectOnce(c Config) (*Store, error) {
+	on, err := connect(c, c.Keyspace)
+	if err != nil {
+		return nil, err
+	}
+	s := &Store{cfg: c}
+	s.session.Store(on)
 	return s, nil
 }
 
@@ -104,7 +116,6 @@ func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 		if err := found.Refusal(s.cfg); err != nil {
 			return err
 		}
-		s.byTime.Store(found.byTime)
 	}
 
 	cluster, err := clusterConfig(s.cfg, s.cfg.Keyspace)
@@ -165,19 +176,21 @@ func isRetryable(err error) bool {
 	return !errors.Is(err, gocql.ErrNoConnections) && !errors.Is(err, gocql.ErrSessionClosed)
 }
 
-// readLikers runs a read of an item's likers. Replicas abort it if it meets too many tombstones. That concerns only one
-// item, so it must not count as an outage. It is not retried, since each attempt would read them all again.
-func (s *Store) readLikers(ctx context.Context, what string, statement func(context.Context, *gocql.Session) error) error {
-	var aborted *gocql.RequestErrReadFailure
-	err := s.do(ctx, what, likes.ErrUnavailable, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
-		if err := statement(ctx, on); !errors.As(err, &aborted) {
-			return err
+// readLikers runs n reads of likers. Replicas abort one that meets too many tombstones. That concerns only one item, so it
+// must not count as an outage. It is not retried, since each attempt would read them all again.
+func (s *Store) readLikers(ctx context.Context, what string, n int, statement func(ctx context.Context, on *gocql.Session, i int) error) error {
+	var aborted atomic.Pointer[gocql.RequestErrReadFailure]
+	err := s.do(ctx, what, likes.ErrUnavailable, n, func(ctx context.Context, on *gocql.Session, i int) error {
+		err := statement(ctx, on, i)
+		if failure, ok := errors.AsType[*gocql.RequestErrReadFailure](err); ok {
+			aborted.Store(failure)
+			return nil
 		}
-		return nil
+		return err
 	})
-	if aborted == nil {
+	if aborted.Load() == nil {
 		return err
 	}
 	const advice = "Cassandra aborted the read; no data is lost; if its log names tombstones, run `nodetool compact` after gc_grace_seconds"
-	return likes.Errorf(likes.ErrOverloaded, "%s in %v: %s: %w", what, s, advice, aborted)
+	return likes.Errorf(likes.ErrOverloaded, "%s in %v: %s: %w", what, s, advice, aborted.Load())
 }

@@ -3,6 +3,7 @@ package cassandra
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"likectl/pkg/likes"
 )
@@ -19,16 +20,17 @@ func Truncate(ctx context.Context, c Config) error {
 	if err != nil {
 		return err
 	}
-	var names []string
+
 	for _, t := range tables {
-		names = append(names, t.name)
-	}
-	if found.byTime {
-		names = append(names, latestTable)
-	}
-	for _, name := range names {
-		if err := s.Query(fmt.Sprintf("TRUNCATE %s.%s", c.Keyspace, name)).WithContext(ctx).Exec(); err != nil {
-			return likes.Errorf(likes.ErrUnavailable, "empty %s in %v: %w", name, c, err)
+		if slices.Contains(found.Missing, t.name) {
+			continue
+		}
+		err := s.Query(fmt.Sprintf("TRUNCATE %s.%s", c.Keyspace, t.name)).WithContext(ctx).Exec()
+		if err == nil && t.name == latestTable {
+			err = markFilled(ctx, s, c.Keyspace)
+		}
+		if err != nil {
+			return likes.Errorf(likes.ErrUnavailable, "empty %s in %v: %w", t.name, c, err)
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-// Package listing paginates edges in key order. Each cursor is valid only for its own listing.
+// Package listing paginates edges by key and by time. Each cursor is valid only for its own listing.
 package listing
 
 import (
@@ -6,6 +6,12 @@ import (
 
 	"likectl/pkg/likes"
 )
+
+// Database lists edges in both orders.
+type Database interface {
+	Store
+	ByTime
+}
 
 // Store lists the edges after a key. [store.Edges] documents the methods.
 type Store interface {

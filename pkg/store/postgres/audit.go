@@ -54,13 +54,13 @@ k as (select counter, item_type, item_id from step where n > 0)`
 with k as (
 	select * from unnest($1::smallint[], $2::smallint[], $3::bigint[]) as i(counter, item_type, item_id)
 	where exists (select from counters c where c.counter = i.counter and c.item_type = i.item_type and c.item_id = i.item_id)
-	or exists (select from edges e where e.counter = i.counter and e.item_type = i.item_type and e.item_id = i.item_id and e.liked))`
+	or exists (select from edges e where e.counter = i.counter and e.item_type = i.item_type and e.item_id = i.item_id and ` + rowLikedSQL + `))`
 
 	// compareSQL reads the counter and counts its edges in one snapshot.
 	compareSQL = `
 select k.counter, k.item_type, k.item_id, coalesce(c.count, 0), c.count is null,
 	(select count(*) from edges e
-	 where e.counter = k.counter and e.item_type = k.item_type and e.item_id = k.item_id and e.liked)
+	 where e.counter = k.counter and e.item_type = k.item_type and e.item_id = k.item_id and ` + rowLikedSQL + `)
 from k left join counters c on c.counter = k.counter and c.item_type = k.item_type and c.item_id = k.item_id
 order by 1, 2, 3`
 
@@ -69,7 +69,7 @@ order by 1, 2, 3`
 	// difference stays valid.
 	repairSQL = `
 with m as materialized (
-	select (select count(*) from edges where counter = $1::smallint and item_type = $2::smallint and item_id = $3::bigint and liked) as edges,
+	select (select count(*) from edges where counter = $1::smallint and item_type = $2::smallint and item_id = $3::bigint and ` + rowLikedSQL + `) as edges,
 		(select count from counters where counter = $1 and item_type = $2 and item_id = $3) as stored),
 fix as (
 	insert into counters as c (counter, item_type, item_id, count, version)

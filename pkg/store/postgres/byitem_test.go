@@ -12,6 +12,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/listing"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 )
@@ -127,12 +128,12 @@ func TestAnEarlierStoreIsIndexedWhileItTakesLikes(t *testing.T) {
 		_, err = writer.Exec(ctx, "begin; update edges set was = was where user_id = 99 and item_id = 1")
 		require.NoError(t, err)
 		var build errgroup.Group
-		build.Go(func() error { _, err := postgres.IndexByItem(ctx, r.dsn); return err })
+		build.Go(func() error { _, err := postgres.BuildIndexes(ctx, r.dsn); return err })
 		// The build also waits briefly for other sessions' snapshots, and a cancel would miss such a wait.
 		waiting := fmt.Sprintf(" from pg_stat_activity where %d = any(pg_blocking_pids(pid)) and query like 'create index%%'", writer.PgConn().PID())
 		require.Eventually(t, func() bool { n, _ := r.Int(ctx, "select count(*)"+waiting); return n == 1 }, time.Minute, 10*time.Millisecond)
 		require.NoError(t, commit(ctx, r, like(99, 7777)))
-		made, err := postgres.IndexByItem(ctx, r.dsn)
+		made, err := postgres.BuildIndexes(ctx, r.dsn)
 		require.NoError(t, err)
 		require.False(t, made, "the first call is still building")
 
@@ -141,11 +142,51 @@ func TestAnEarlierStoreIsIndexedWhileItTakesLikes(t *testing.T) {
 		require.False(t, indexed())
 		require.NoError(t, writer.Close(ctx))
 		for _, want := range []bool{true, false} {
-			made, err = postgres.IndexByItem(ctx, r.dsn)
+			made, err = postgres.BuildIndexes(ctx, r.dsn)
 			require.NoError(t, err)
 			require.Equal(t, want, made)
 		}
 		require.True(t, indexed())
 		require.Equal(t, ofNewStore, indexes())
 	}
+}
+
+// narrowIndexesSQL puts back the indexes of the release 73db2665.
+const narrowIndexesSQL = `
+drop index edges_by_fortnight, edges_by_user_item, items_not_live;
+create index edges_by_user_item on edges (user_id, item_type, item_id desc, counter)`
+
+func TestTheUserIndexIsWidenedWithoutAMomentWithoutIt(t *testing.T) {
+	t.Parallel()
+	r, ctx := newRaw(t, containers.SharedPostgres(t)), t.Context()
+	indexes := func() (all string) {
+		require.NoError(t, r.conn.QueryRow(ctx, "select string_agg(indexdef, ';' order by indexname) from pg_indexes where schemaname = 'public'").Scan(&all))
+		return all
+	}
+	ofNewStore := indexes()
+	require.NoError(t, r.Exec(ctx, narrowIndexesSQL+";"+historiesSQL))
+	before, err := r.LatestLikes(ctx, likes.Likes, 99, 0, listing.Start(), 50)
+	require.NoError(t, err)
+	require.Len(t, before, 50)
+
+	// An open read holds up only the last step, which drops the narrow index. The build is interrupted there.
+	reader := connect(t, r.dsn)
+	_, err = reader.Exec(ctx, "begin; lock table edges in access share mode")
+	require.NoError(t, err)
+	var build errgroup.Group
+	build.Go(func() error { _, err := postgres.BuildIndexes(ctx, r.dsn); return err })
+	waiting := fmt.Sprintf(" from pg_stat_activity where %d = any(pg_blocking_pids(pid)) and query like 'drop index%%_replaced'", reader.PgConn().PID())
+	require.Eventually(t, func() bool { n, _ := r.Int(ctx, "select count(*)"+waiting); return n == 1 }, time.Minute, 10*time.Millisecond)
+	require.True(t, r.holds(t, "select pg_cancel_backend(pid)"+waiting))
+	require.ErrorContains(t, build.Wait(), "safe to run the command again")
+	r.CheckIndexesAgain()
+	require.True(t, r.IndexedByItem(ctx))
+
+	require.NoError(t, reader.Close(ctx))
+	_, err = postgres.BuildIndexes(ctx, r.dsn)
+	require.NoError(t, err)
+	require.Equal(t, ofNewStore, indexes())
+	after, err := r.LatestLikes(ctx, likes.Likes, 99, 0, listing.Start(), 50)
+	require.NoError(t, err)
+	require.Equal(t, before, after)
 }

@@ -232,6 +232,14 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 	return t, nil
 }
 
+// CountNotLive implements [store.Owner].
+func (s *Store) CountNotLive(ctx context.Context, items []likes.Item) (n int64, err error) {
+	err = s.read(ctx, "count hidden and deleted items", notLiveStatement,
+		func(p *params) { encodeItems(p, items) },
+		func(v [][]byte) { n = bigint(v[0]) })
+	return n, err
+}
+
 // Owned implements [store.Owner] with one range scan of the index by owner.
 func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item, limit int) (items []visibility.Item, err error) {
 	err = s.read(ctx, "read what a user owns", ownedStatement, func(p *params) {

@@ -13,6 +13,7 @@ const (
 	blockedStatement      = "likectl_blocked"
 	totalsStatement       = "likectl_totals"
 	ownedStatement        = "likectl_owned"
+	notLiveStatement      = "likectl_not_live"
 )
 
 func catalogStatements() []statement {
@@ -29,6 +30,7 @@ func catalogStatements() []statement {
 		{blockedStatement, blockedSQL},
 		{totalsStatement, totalsSQL},
 		{ownedStatement, ownedSQL},
+		{notLiveStatement, notLiveSQL},
 	}
 }
 
@@ -151,13 +153,17 @@ select item_type, item_id, ` + itemColumns + ` from items
 where owner_id = $1::bigint and owner_id > 0 and (item_type, item_id) > ($2::smallint, $3::bigint) and state = 1
 order by item_type, item_id limit $4::bigint`
 
-	// In this query, state 1 means that the item is live. "owner_id > 0" repeats the partial index's predicate, which a
-	// generic plan cannot infer.
+	// isNotLiveSQL tests the item of the row e in the small index items_not_live. State 1 means that an item is live.
+	isNotLiveSQL = "exists (select from items where item_type = e.item_type and item_id = e.item_id and state <> 1 offset 0)"
+
+	notLiveSQL = "select count(*) from unnest($1::smallint[], $2::bigint[]) as e(item_type, item_id) where " + isNotLiveSQL
+
+	// totalsSQL counts the user's likes in the index edgesByUser. "owner_id > 0" repeats the partial index's predicate,
+	// which a generic plan cannot infer.
 	totalsSQL = `
 select 0, e.counter, count(*)
 from (select counter, item_type, item_id from edges where user_id = $1::bigint and liked offset 0) e
-left join lateral (select state from items where item_type = e.item_type and item_id = e.item_id offset 0) i on true
-where coalesce(i.state, 1) = 1
+where not ` + isNotLiveSQL + `
 group by e.counter
 union all
 select 1 + i.hide_counts::int, c.counter, sum(k.count)::bigint

@@ -244,14 +244,3 @@ func (s *Store) Placements(ctx context.Context) ([]store.Placement, error) {
 func (s *Store) Place(ctx context.Context, p store.Placement) error {
 	return s.change(ctx, "record where the edges are", placeSQL, p.Topic, p.Partitions, p.Stripes, p.Keyspace)
 }
-
-// HasLikers reports whether an item has at least n likers in one counter. If none has, it reads all counters.
-func (s *Store) HasLikers(ctx context.Context, n int64) (found bool, err error) {
-	const query = `select exists (select from counters where counter = any($1) and count >= $2)
-		or exists (select from edge_counts where count >= $2)`
-	sets := columnOf(likes.PossibleSetCounters(), func(c likes.Counter) int16 { return int16(c) })
-	err = s.smallRead(ctx, "look for a large count", func(ctx context.Context) error {
-		return s.pool.QueryRow(ctx, query, sets, n).Scan(&found)
-	})
-	return found, err
-}

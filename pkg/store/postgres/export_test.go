@@ -68,8 +68,11 @@ func (s *Store) TrimJournalNow(ctx context.Context) {
 	r.trim(ctx)
 }
 
-// CheckIndexesAgain makes the next call of IndexedByItem ask the database.
-func (s *Store) CheckIndexesAgain() { s.byItem.due.Store(0) }
+// CheckIndexesAgain makes the store ask the database for its indexes when it next needs them.
+func (s *Store) CheckIndexesAgain() {
+	s.byItem.due.Store(0)
+	s.byFortnight.due.Store(0)
+}
 
 // FollowTriggers returns a reader of the journal that checks the triggers at every poll.
 func (s *Store) FollowTriggers() journal.Reader {

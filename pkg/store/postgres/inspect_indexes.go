@@ -25,7 +25,7 @@ func (i *Inspector) indexes(ctx context.Context, found *Inspection) error {
 
 // unbuiltIndexes finds the incomplete indexes among those that are built apart from the migrations.
 func (i *Inspector) unbuiltIndexes(ctx context.Context, found *Inspection) error {
-	for _, x := range append(slices.Clone(laterIndexes), edgesByTime, namesByText) {
+	for _, x := range append(slices.Clone(laterIndexes), namesByText) {
 		query := indexedSQL(x)
 		if x == namesByText {
 			query += " or not " + textViewsSQL

@@ -218,7 +218,7 @@ func TestIndexBuildsOutlastARolesTimeouts(t *testing.T) {
 	execute(t, writer, "begin; update edges set was = was where user_id = 99 and item_id = 1")
 	var build errgroup.Group
 	ended := make(chan struct{})
-	build.Go(func() error { defer close(ended); _, err := postgres.IndexByItem(ctx, dsn); return err })
+	build.Go(func() error { defer close(ended); _, err := postgres.BuildIndexes(ctx, dsn); return err })
 	poll(t, "the build has waited for longer than the timeouts", func() bool {
 		select {
 		case <-ended:
@@ -246,7 +246,7 @@ func TestRestrictedItemsHaveAnIndex(t *testing.T) {
 	dsn, conn := migrated(t)
 	execute(t, conn, `drop index if exists items_restricted; insert into items (item_type, item_id, owner_id, level, state, hide_counts)
 		select 1, n, 0, case n when 9 then 2 else 1 end, 1, false from generate_series(1, 20000) n; analyze items`)
-	made, err := postgres.IndexByItem(t.Context(), dsn)
+	made, err := postgres.BuildIndexes(t.Context(), dsn)
 	require.NoError(t, err)
 	require.True(t, made)
 	s := open(t, dsn)

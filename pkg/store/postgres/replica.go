@@ -74,6 +74,16 @@ func (r *Replica) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 	return r.s.LikedBy(ctx, c, user, after, limit)
 }
 
+// LatestLikers behaves like [Store.LatestLikers].
+func (r *Replica) LatestLikers(ctx context.Context, c likes.Counter, items []likes.Item, after likes.Member, limit int) ([][]likes.Member, error) {
+	return r.s.LatestLikers(ctx, c, items, after, limit)
+}
+
+// LatestLikes behaves like [Store.LatestLikes].
+func (r *Replica) LatestLikes(ctx context.Context, c likes.Counter, user likes.UserID, of likes.ItemType, after likes.Member, limit int) ([]likes.Member, error) {
+	return r.s.LatestLikes(ctx, c, user, of, after, limit)
+}
+
 // Facts behaves like [store.Catalog.Facts].
 func (r *Replica) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error {
 	return r.s.Facts(ctx, viewer, items, out)

@@ -153,9 +153,9 @@ func view(id int64, n byte) store.Add {
 	return store.Add{Key: key, Event: likes.EventID{n, 1}, At: time.Now().UTC().Truncate(time.Microsecond)}
 }
 
-// TestTablesAreUsedAsDesigned checks the physical design: no table is ever scanned, and toggles touch no index.
+// TestTablesAreUsedAsDesigned checks the physical design: no table is ever scanned, and repeated clicks touch no index.
 func TestTablesAreUsedAsDesigned(t *testing.T) {
-	const users, items, toggles = 2000, 10, 4000
+	const users, items, repeats = 2000, 10, 4000
 	r := newRaw(t, containers.SharedPostgres(t))
 	random := rand.New(rand.NewPCG(1, 1))
 	// Statistics of tables with one row make every scan look cheap: plans made
@@ -169,10 +169,8 @@ func TestTablesAreUsedAsDesigned(t *testing.T) {
 		}
 		require.NoError(t, commit(t.Context(), r, ws...))
 	}
-	for n := range toggles {
-		w := like(1+random.Int64N(users), 1+random.Int64N(items))
-		w.Liked = n%3 == 0
-		require.NoError(t, commit(t.Context(), r, w))
+	for range repeats {
+		require.NoError(t, commit(t.Context(), r, like(1+random.Int64N(users), 1+random.Int64N(items))))
 	}
 	_, err := r.LikedBy(t.Context(), likes.Likes, 5, likes.Item{Type: 1, ID: 3}, 10)
 	require.NoError(t, err)
@@ -195,16 +193,22 @@ func TestTablesAreUsedAsDesigned(t *testing.T) {
 		require.NoError(t, r.conn.QueryRow(t.Context(), `select sum(seq_scan), sum(n_tup_upd) filter (where relname = 'edges'),
 			sum(n_tup_hot_upd) filter (where relname = 'edges') from pg_stat_user_tables where relname in ('edges', 'counters', 'tally_events')`).
 			Scan(&scans, &updates, &hot))
-		return updates == toggles
+		return updates == repeats
 	})
-	t.Logf("%d of %d toggles were HOT", hot, updates)
+	t.Logf("%d of %d repeated likes were HOT", hot, updates)
 	require.Zero(t, scans)
 	require.Greater(t, hot*100, updates*90)
 
-	bytes, err := r.Int(t.Context(), fmt.Sprintf("select pg_total_relation_size('edges') / %d", users*items))
-	require.NoError(t, err)
-	t.Logf("%d bytes per edge with both indexes", bytes)
-	require.Less(t, bytes, int64(250))
+	bytesEach := func(size string) int64 {
+		bytes, err := r.Int(t.Context(), fmt.Sprintf("select %s / %d", size, users*items))
+		require.NoError(t, err)
+		return bytes
+	}
+	byTime := bytesEach("pg_relation_size('edges_by_fortnight')")
+	others := bytesEach("pg_total_relation_size('edges')") - byTime
+	t.Logf("%d bytes per edge with the indexes by item and by user, and %d in the index by time", others, byTime)
+	require.Less(t, others, int64(250))
+	require.Less(t, byTime, int64(100), "entries of 44 bytes fill at least half of a page")
 }
 
 // TestAFailedConnectionIsToldOnce: with TLS preferred, the driver tries twice.

@@ -36,6 +36,8 @@ func statements(cached bool) []statement {
 		{pagesStatement, pagesSQL},
 		{likersStatement, likersSQL},
 		{likedByStatement, likedBySQL},
+		{latestLikersStatement, latestLikersSQL},
+		{latestLikesStatement, latestLikesSQL},
 		{walkStatement, walkEdgesSQL},
 		{addStatement, add},
 		{forgetStatement, forgetSQL},
@@ -199,7 +201,7 @@ cross join lateral (
 
 	likersSQL = `
 select user_id, liked_at from edges
-where counter = $1::smallint and item_type = $2::smallint and item_id = $3::bigint and user_id > $4::bigint and liked
+where counter = $1::smallint and item_type = $2::smallint and item_id = $3::bigint and user_id > $4::bigint and ` + rowLikedSQL + `
 order by user_id limit $5::bigint`
 
 	// Scan two ranges of the index. A single condition with "or" would also read every row before the page.
@@ -216,7 +218,7 @@ order by item_type, item_id desc limit $5::bigint`
 	// Scan one range of the primary key. Tombstones count towards the limit, and the caller filters them out. If the
 	// query filtered them, it could time out on a long run of tombstones.
 	walkEdgesSQL = `
-select counter, item_type, item_id, user_id, liked_at, liked from edges
+select counter, item_type, item_id, user_id, liked_at, ` + rowLikedSQL + ` from edges
 where (counter, item_type, item_id, user_id) > ($1::smallint, $2::smallint, $3::bigint, $4::bigint)
 order by counter, item_type, item_id, user_id limit $5::bigint`
 )

@@ -41,6 +41,7 @@ type Store struct {
 	polls        journal.History
 	triggersOff  atomic.Bool // a change could bypass the journal, at the last check
 	byItem       indexCheck
+	byFortnight  indexCheck
 	rowSecurity  rowSecurity
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
 	strain       strain
@@ -241,6 +242,7 @@ func (s *Store) inspectOn(ctx context.Context, c Config, conn session) error {
 	}
 
 	s.byItem.refresh(conn.QueryRow(ctx, indexedSQL(itemIndexes...)))
+	s.byFortnight.refresh(conn.QueryRow(ctx, indexedSQL(edgesByFortnight)))
 	s.key.Store(&key)
 	return nil
 }

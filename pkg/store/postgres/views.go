@@ -12,7 +12,7 @@ import (
 )
 
 // namesByText lets the views find a text id's key, which likectl itself computes. A hash index stays small with long ids.
-var namesByText = index{"text_ids", "_by_name", "using hash (name) where name <> ''"}
+var namesByText = index{table: "text_ids", suffix: "_by_name", columns: "using hash (name) where name <> ''"}
 
 const (
 	// viewPartsSQL creates the function through which the views read the profile. It runs with its owner's rights, so a
@@ -131,7 +131,7 @@ func CreateViews(ctx context.Context, dsn string, text ids.Text) (indexed bool, 
 		if err != nil || !text.Any() {
 			return err
 		}
-		return withIndexLock(ctx, dsn, func() (err error) { indexed, err = namesByText.build(ctx, on); return err })
+		return WithIndexLock(ctx, dsn, func() (err error) { indexed, err = namesByText.build(ctx, on); return err })
 	})
 	return indexed, err
 }

@@ -45,6 +45,8 @@ const (
 		LEFT JOIN items AS i ON i.item_type = e.item_type AND i.item_id = e.item_id
 		WHERE e.user_id = ? AND e.liked = 1 AND coalesce(i.state, 1) = 1 GROUP BY e.counter`
 
+	selectNotLive statement = "SELECT 1 FROM items WHERE item_type = ? AND item_id = ? AND state <> 1"
+
 	// The query reads one counter at a time, which avoids sorting rows into groups.
 	selectReceived statement = `SELECT sum(c.count * (1 - i.hide_counts)), sum(c.count * i.hide_counts)
 		FROM items AS i INDEXED BY items_by_owner
@@ -234,6 +236,20 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 		return store.Totals{}, err
 	}
 	return t, nil
+}
+
+// CountNotLive implements [store.Owner].
+func (s *Store) CountNotLive(ctx context.Context, items []likes.Item) (n int64, err error) {
+	err = s.snapshot(ctx, "count hidden and deleted items", func(r *conn) error {
+		for _, item := range items {
+			r.bindItem(item)
+			if err := r.query(ctx, selectNotLive, 1, func([]driver.Value) { n++ }); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return n, err
 }
 
 // Owned implements [store.Owner].

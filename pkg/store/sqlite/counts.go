@@ -261,15 +261,3 @@ func (s *Store) Place(ctx context.Context, p store.Placement) error {
 		return w.exec(ctx, insertPlacement, 1)
 	})
 }
-
-// HasLikers reports whether an item has at least n likers in one counter. It reads all counters.
-func (s *Store) HasLikers(ctx context.Context, n int64) (found bool, err error) {
-	const query statement = `SELECT counter FROM counters WHERE count >= ?1 UNION SELECT counter FROM edge_counts WHERE count >= ?1`
-	err = s.read(ctx, "look for a large count", func(c *conn) error {
-		c.bind(n)
-		return c.query(ctx, query, 1, func(v []driver.Value) {
-			found = found || likes.Counter(number(v[0])).IsSet() //nolint:gosec // the value was stored from a Counter
-		})
-	})
-	return found, err
-}

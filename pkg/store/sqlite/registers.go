@@ -62,7 +62,7 @@ func (r registers) GetOfUser(ctx context.Context, c likes.Counter, user likes.Us
 	return r.get(ctx, func(i int) likes.Edge { return likes.Edge{Counter: c, Item: items[i], User: user} }, true, out[:len(items)])
 }
 
-func (r registers) Put(ctx context.Context, rs []store.SlotEdge) error {
+func (r registers) Put(ctx context.Context, rs []store.SlotEdge, _ ...likes.Register) error {
 	return r.s.write(ctx, "write registers", func(ctx context.Context, w *conn) error {
 		for _, e := range rs {
 			st := hideRegister

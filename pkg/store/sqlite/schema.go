@@ -40,6 +40,10 @@ func SchemaUp(ctx context.Context, file string) ([]store.Migration, error) {
 		for _, m := range applied {
 			done = append(done, migrationOf(m.Source, time.Now().UTC()))
 		}
+		if err != nil {
+			return err
+		}
+		_, err = s.db.ExecContext(ctx, string(createByTime))
 		return err
 	})
 	return done, err

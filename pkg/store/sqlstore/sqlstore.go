@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/listing"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sharding/multidb"
 	"likectl/pkg/store/sharding/slots"
@@ -35,7 +34,6 @@ type Database interface {
 	store.CountLedger
 	store.SetSource
 	store.MixedReader
-	listing.ByTime
 	outbox.Store
 	outbox.ListReader
 

@@ -60,7 +60,7 @@ func (o *oracle4) recoverFrom(since time.Time, eraseAgain ...string) {
 
 func TestRecoveryFromSnapshots(t *testing.T) {
 	longtest.Only(t, "cassandra")
-	o := newOracle4(t, fleet.Build(t), "LIKECTL_LISTS_LATEST_LIKERS=true")
+	o := newOracle4(t, fleet.Build(t))
 	o.serve(o.likectl.Bin)
 	o.apply(likes.Set, slices.Concat(likesOf(1), likesOf(2), likesOf(3))...)
 

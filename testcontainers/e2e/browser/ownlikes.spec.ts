@@ -17,7 +17,7 @@ const test = base.extend<{ start: (...args: string[]) => Promise<{ url: string; 
     const file = info.outputPath("likectl.yaml");
     writeFileSync(file, config);
     await use(async (...args) => {
-      const { url, data } = await serve(["-c", file, ...args]);
+      const { url, data } = await serve(["-c", file, ...args], { LIKECTL_HTTP_MIN_VERSION_WAIT: "1s" });
       return { url, secret: readFileSync(`${data}/secret`) };
     });
   },
@@ -46,6 +46,33 @@ for (const tier of ["2", "3", "4"]) {
     }
   });
 }
+
+for (const tier of ["2", "3", "4"]) {
+  test(`the lists of both clients have their own likes at tier ${tier}`, async ({ start }) => {
+    const { url, secret } = await start("--tier", tier);
+    const likes = new Likes({ url, secret });
+    const visitor = new Client(url, await likes.signToken("cy"));
+    const newest = { order: "latest", limit: 1 } as const;
+    for (let i = 0; i < 10; i++) {
+      await likes.like("ann", post(i));
+      expect((await likes.likedPage("ann", newest)).entries).toMatchObject([{ item_id: post(i).id }]);
+      await visitor.set(post(i), true);
+      expect((await visitor.likedPage(newest)).entries).toMatchObject([{ item_id: post(i).id }]);
+      await visitor.set(post(i), false);
+      expect((await visitor.likersPage(post(i))).entries).toMatchObject([{ user_id: "ann" }]);
+      await likes.like("bob", post(i));
+      expect(await likes.reactions("ann", [post(i)], ["likes"], { likers: 1 })).toMatchObject([{ likers: ["bob"] }]);
+    }
+  });
+}
+
+test("likers that fail with tokens are read without, and the counts stay", async ({ start }) => {
+  const likes = new Likes(await start("--tier", "3", "--roles", "api")); // without an aggregator, no list catches up
+  await likes.like("ann", post(0));
+  expect(await likes.reactions("ann", [post(0)], ["likes"], { likers: 2 })).toEqual([
+    { item: post(0), counts: { likes: 1 }, mine: ["likes"], hidden: false, likers: [] },
+  ]);
+});
 
 test("a read sends up to 16 tokens, and what fails with them is read again without", async ({ start }) => {
   const { url, secret } = await start("--tier", "3", "--roles", "api"); // without an aggregator, no list catches up

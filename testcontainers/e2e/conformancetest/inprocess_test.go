@@ -125,7 +125,7 @@ func TestTheBinaryTakesOverAndMigrates(t *testing.T) {
 	_, metrics := fetch(s.Assertions, http.MethodGet, server.AdminURL+"/metrics", "", "")
 	s.Contains(metrics, "likectl_tier 2")
 	s.Equal(3, s.count(c.Like(ctx, "cy", post)))
-	s.ErrorContains(errOf(inprocess.Open(ctx, db, options)), "likectl.Dial")
+	s.ErrorContains(errOf(inprocess.Open(ctx, db, options)), "likectl.New")
 }
 
 func TestAProgramThatMissedAMigrationStops(t *testing.T) {

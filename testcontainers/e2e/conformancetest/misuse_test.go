@@ -72,6 +72,22 @@ func everyCall(ctx context.Context, c *likectl.Client) map[string]call {
 		"SignToken":       {"u", func(u string, _ item) error { return errOf(c.SignToken(u, time.Hour)) }},
 		"Changes":         {"", func(string, item) error { return firstError(c.Changes(ctx, "")) }},
 		"FilteredChanges": {"", func(string, item) error { return firstError(c.FilteredChanges(ctx, "", likectl.ChangeFilter{})) }},
+
+		"Feed":       {"vt", func(u string, i item) error { return errOf(c.Feed(ctx, u, []item{i}, likectl.FeedOptions{Likers: 1})) }},
+		"Share":      {"uit", func(u string, i item) error { return errOf(c.Share(ctx, u, i, likectl.ShareOptions{})) }},
+		"LikersPage": {"vit", func(u string, i item) error { return errOf(c.LikersPage(ctx, u, i, likectl.ListOptions{})) }},
+		"Liked":      {"u", func(u string, i item) error { return firstError(c.Liked(ctx, u, i.Type, likectl.ListOptions{})) }},
+		"LikedPage":  {"u", func(u string, i item) error { return errOf(c.LikedPage(ctx, u, i.Type, likectl.ListOptions{})) }},
+		"Totals":     {"u", func(u string, _ item) error { return errOf(c.Totals(ctx, u)) }},
+		"SetLikes":   {"uit", func(u string, i item) error { return errOf(c.SetLikes(ctx, []likectl.LikeOp{{User: u, Item: i}})) }},
+		"SetItems":   {"it", func(_ string, i item) error { return errOf(c.SetItems(ctx, []likectl.ItemOp{{Item: i}})) }},
+		"SetBlocks":  {"uit", func(u string, i item) error { return errOf(c.SetBlocks(ctx, []likectl.BlockOp{{Item: i, Blocked: u}})) }},
+		"SetFollows": {"u", func(u string, _ item) error {
+			return errOf(c.SetFollows(ctx, []likectl.FollowOp{{Follower: u, Followee: "zed"}}))
+		}},
+		"FollowedLikers": {"vt", func(u string, i item) error {
+			return errOf(c.FollowedLikers(ctx, u, i.Type, []string{i.ID}, likectl.FollowedOptions{}))
+		}},
 	}
 	for name, relate := range map[string]func(context.Context, string, string) error{"Block": c.Block, "Unblock": c.Unblock, "Follow": c.Follow, "Unfollow": c.Unfollow} {
 		calls[name] = call{"u", func(u string, _ item) error { return relate(ctx, u, "zed") }}

@@ -44,7 +44,7 @@ type setup struct {
 
 // product has what a real product turns on.
 const (
-	textIDs = "ids: {users: text, items: text}, lists: {latest_likers: true}"
+	textIDs = "ids: {users: text, items: text}"
 	product = textIDs + ", counters: {up: {id: 12, kind: set, group: vote}, down: {id: 13, kind: set, group: vote}}"
 	// openVotes lists who has voted, as these stores' releases did by default.
 	openVotes = ", likers: {everyone: [down]}"

@@ -71,6 +71,7 @@ func Run(t *testing.T, open func(testing.TB) Store) {
 		{"ReadsAnswerByPosition", testReads},
 		{"Likers", testLikers},
 		{"LikedBy", testLikedBy},
+		{"Latest", testLatest},
 		{"Now", testNow},
 		{"AuditFindsEveryDrift", testAudit},
 		{"AuditItem", testAuditItem},

@@ -38,7 +38,7 @@ func (k check) test(t *testing.T, c *Cluster, settle func(context.Context) error
 
 func checks() []check {
 	var all []check
-	for _, of := range [][]check{callChecks(), applyChecks(), replayChecks(), readChecks(), listingChecks(), tallyChecks()} {
+	for _, of := range [][]check{callChecks(), applyChecks(), replayChecks(), readChecks(), listingChecks(), latestChecks(), tallyChecks()} {
 		all = append(all, of...)
 	}
 	return all

@@ -5,6 +5,7 @@ package memory
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -218,6 +219,28 @@ func (s *Service) LikedBy(_ context.Context, c likes.Counter, user likes.UserID,
 		return page, "", nil
 	}
 	return page, listing.LikedByCursor(c, user, page[limit-1].Edge.Item), nil
+}
+
+// LatestLikers implements [listing.ByTime].
+func (s *Service) LatestLikers(_ context.Context, c likes.Counter, items []likes.Item, after likes.Member, limit int) ([][]likes.Member, error) {
+	pages := make([][]likes.Member, len(items))
+	for i, item := range items {
+		after.Edge.Counter, after.Edge.Item = c, item
+		pages[i] = s.latest(after, limit, func(e likes.Edge) bool { return e.Counter == c && e.Item == item })
+	}
+	return pages, nil
+}
+
+// LatestLikes implements [listing.ByTime].
+func (s *Service) LatestLikes(_ context.Context, c likes.Counter, user likes.UserID, of likes.ItemType, after likes.Member, limit int) ([]likes.Member, error) {
+	return s.latest(after, limit, func(e likes.Edge) bool { return e.Counter == c && e.User == user && (of == 0 || e.Item.Type == of) }), nil
+}
+
+func (s *Service) latest(after likes.Member, limit int, in func(likes.Edge) bool) []likes.Member {
+	all, _ := s.page(math.MaxInt, in, likes.Edge.Compare)
+	all = slices.DeleteFunc(all, func(m likes.Member) bool { return listing.Newest(after, m) >= 0 })
+	slices.SortFunc(all, listing.Newest)
+	return all[:min(len(all), limit)]
 }
 
 // page returns the first liked edges that match the filter, in the given order. It also reports whether there are

@@ -103,6 +103,24 @@ func (r *Replica) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 	return members, err
 }
 
+// LatestLikers calls [postgres.Replica.LatestLikers].
+func (r *Replica) LatestLikers(ctx context.Context, c likes.Counter, items []likes.Item, after likes.Member, limit int) (pages [][]likes.Member, err error) {
+	err = r.Do(ctx, func(ctx context.Context) error {
+		pages, err = r.Server.LatestLikers(ctx, c, items, after, limit)
+		return err
+	})
+	return pages, err
+}
+
+// LatestLikes calls [postgres.Replica.LatestLikes].
+func (r *Replica) LatestLikes(ctx context.Context, c likes.Counter, user likes.UserID, of likes.ItemType, after likes.Member, limit int) (page []likes.Member, err error) {
+	err = r.Do(ctx, func(ctx context.Context) error {
+		page, err = r.Server.LatestLikes(ctx, c, user, of, after, limit)
+		return err
+	})
+	return page, err
+}
+
 // Preload calls [postgres.Replica.Preload].
 func (r *Replica) Preload(ctx context.Context, q store.PreloadQuery) (rows store.PreloadRows, err error) {
 	err = r.Do(ctx, func(ctx context.Context) error {

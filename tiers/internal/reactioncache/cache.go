@@ -11,7 +11,7 @@
 // In Postgres each edge may cost a disk read, so a request loads only a short history. For a long one it stores a marker, and
 // looks up its page. A paced worker then adds fingerprints of the user's items, after which a page looks up only the items
 // that the user has reacted to. Storing those edges too would take the lease for most pages, and outdate every instance's copy
-// of the set. A covering index would end HOT updates.
+// of the set.
 package reactioncache
 
 import (

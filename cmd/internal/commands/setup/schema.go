@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 	"time"
 
@@ -99,17 +98,17 @@ func schemaUp(ctx context.Context, cfg config.Config) ([]store.Migration, error)
 		}
 
 		indexes, err := eachDatabase(cfg, func(dsn string) ([]store.Migration, error) {
-			return listedAs("indexes by item")(postgres.IndexByItem(ctx, dsn))
+			return listedAs("indexes")(postgres.BuildIndexes(ctx, dsn))
 		})
 		done = append(done, indexes...)
 		if err == nil && !cfg.Needs().Log {
 			indexes, err = listedAs("index of text ids")(postgres.CreateViews(ctx, cfg.Postgres.DSN.Reveal(), cfg.IDs.Text()))
 			done = append(done, indexes...)
 		}
-		if err != nil || !cfg.Lists.LatestLikers {
+		if err != nil || !cfg.Needs().Registers {
 			return done, err
 		}
-		indexes, err = indexByTime(ctx, cfg)
+		indexes, err = fillByTime(ctx, cfg)
 		return append(done, indexes...), err
 	}
 
@@ -148,15 +147,6 @@ func listedAs(name string) func(made bool, err error) ([]store.Migration, error)
 		}
 		return []store.Migration{{Name: name, AppliedAt: time.Now().UTC()}}, err
 	}
-}
-
-// indexByTime creates the indexes that the setting lists.latest_likers needs.
-func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
-	listed := listedAs("index of likers by time")
-	if !cfg.Needs().Registers {
-		return eachDatabase(cfg, func(dsn string) ([]store.Migration, error) { return listed(postgres.IndexByTime(ctx, dsn)) })
-	}
-	return listed(service.IndexByTime(ctx, cfg, os.Stderr))
 }
 
 // schemaStatus returns all schema migrations. A pending migration has a zero AppliedAt.

@@ -3,6 +3,7 @@ package setup
 import (
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"likectl/cmd/internal/cli"
@@ -40,7 +41,37 @@ func withKeyspace(ctx context.Context, cfg config.Config, list []store.Migration
 	if err == nil && up {
 		err = globalUp(ctx, cfg)
 	}
-	return list, err
+	if err != nil || up || len(found.Missing) > 0 {
+		return list, err
+	}
+	fill, err := pendingFill(ctx, cfg)
+	return append(list, fill...), err
+}
+
+// pendingFill lists the fill of Cassandra's table of likers by time, unless that is complete.
+func pendingFill(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
+	c, err := cfg.CassandraStore()
+	if err != nil {
+		return nil, err
+	}
+	if filled, err := cassandra.FilledByTime(ctx, c); err != nil || filled {
+		return nil, err
+	}
+	return []store.Migration{{Name: "index of likers by time"}}, nil
+}
+
+// fillByTime makes a pending fill. If that must wait, it stays in the list as pending, and is no error: the instances that it
+// waits for can be upgraded only after this command.
+func fillByTime(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
+	fill, err := pendingFill(ctx, cfg)
+	if err != nil || len(fill) == 0 {
+		return nil, err
+	}
+	filled, err := service.FillByTime(ctx, cfg, os.Stderr)
+	if filled {
+		fill[0].AppliedAt = time.Now().UTC()
+	}
+	return fill, err
 }
 
 // globalUp creates the tables of the global counter store, if there is one.

@@ -46,7 +46,7 @@ func printItem(w io.Writer, item moderation.Item) error {
 	}
 
 	user := func(r moderation.Reaction) string { return r.UserID }
-	return cli.PrintTable(w, slices.Concat(rows, recent(item.Recent, "USER", user), notes(item.Findings, "lists.latest_likers finds the newest of all")))
+	return cli.PrintTable(w, slices.Concat(rows, recent(item.Recent, "USER", user), notes(item.Findings)))
 }
 
 func printUser(w io.Writer, user moderation.User) error {
@@ -61,7 +61,7 @@ func printUser(w io.Writer, user moderation.User) error {
 	}
 
 	item := func(r moderation.Reaction) string { return r.ItemType + ":" + r.ItemID }
-	return cli.PrintTable(w, slices.Concat(head, rows, recent(user.Recent, "ITEM", item), notes(user.Findings, "likectl export --user lists all")))
+	return cli.PrintTable(w, slices.Concat(head, rows, recent(user.Recent, "ITEM", item), notes(user.Findings)))
 }
 
 func recent(all []moderation.Reaction, column string, id func(moderation.Reaction) string) [][]string {
@@ -79,11 +79,11 @@ func recent(all []moderation.Reaction, column string, id func(moderation.Reactio
 	return append([][]string{nil, {"TIME", "COUNTER", column}}, rows...)
 }
 
-func notes(f moderation.Findings, ifPartial string) [][]string {
+func notes(f moderation.Findings) [][]string {
 	rows := [][]string{nil}
 	note := func(format string, args ...any) { rows = append(rows, []string{fmt.Sprintf(format, args...)}) }
 	if f.Partial {
-		note("only %d reactions of each counter were read; %s", moderation.MaxScan, ifPartial)
+		note("only %d reactions of each counter were read; likectl export --user lists all", moderation.MaxScan)
 	}
 	for _, d := range f.Differences {
 		note("%s of %s is %d, but has %s", d.Counter, cli.Word(d.ItemType+":"+d.ItemID), d.Stored, cli.Count(d.Edges, "edge"))

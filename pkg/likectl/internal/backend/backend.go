@@ -14,7 +14,6 @@ import (
 	"likectl/pkg/jobs/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/listing"
 )
 
 // Store is the part of an SQL store that tier 1 and its features use.
@@ -44,8 +43,6 @@ type Backend struct {
 	// Engine is "postgres" or "sqlite".
 	Engine string
 	Secret []byte
-	// ByTime is nil without an index of likers by time.
-	ByTime listing.ByTime
 	// Folder is the data folder of SQLite. Registry lists the instances on Postgres. Exactly one of the two is set.
 	Folder   string
 	Registry store.MigrationRegistry

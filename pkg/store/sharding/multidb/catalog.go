@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/access/visibility"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore/tables"
@@ -78,38 +77,26 @@ func add(sums map[likes.Counter]int64, c likes.Counter, n int64) {
 
 // countGiven counts a user's edges on items that are not hidden or deleted.
 func countGiven(ctx context.Context, s DB, c likes.Counter, user likes.UserID, restricts bool) (n int64, err error) {
-	items, facts := make([]likes.Item, 0, likes.MaxRead), make([]visibility.Facts, likes.MaxRead)
-	for after, more := (likes.Item{}), true; more; {
+	for after := (likes.Item{}); ; {
 		page, err := s.LikedBy(ctx, c, user, after, totalsPage)
-		if err != nil {
-			return 0, err
+		if err != nil || len(page) == 0 {
+			return n, err
 		}
-		more = len(page) == totalsPage
-		if !restricts {
-			n += int64(len(page))
-		}
-		for len(page) > 0 {
-			some := page[:min(likes.MaxRead, len(page))]
-			page = page[len(some):]
-			items = items[:0]
-			for _, m := range some {
-				items = append(items, m.Edge.Item)
-			}
-			after = items[len(items)-1]
-			if !restricts {
-				continue
-			}
-			if err := s.Facts(ctx, 0, items, facts[:len(items)]); err != nil {
+		n += int64(len(page))
+
+		if restricts {
+			notLive, err := s.CountNotLive(ctx, tables.Map(page, func(m likes.Member) likes.Item { return m.Edge.Item }))
+			if err != nil {
 				return 0, err
 			}
-			for _, f := range facts[:len(items)] {
-				if !f.Known || f.State == visibility.Live {
-					n++
-				}
-			}
+			n -= notLive
 		}
+
+		if len(page) < totalsPage {
+			return n, nil
+		}
+		after = page[len(page)-1].Edge.Item
 	}
-	return n, nil
 }
 
 // sumReceived adds up the counters of the live items that a user owns.

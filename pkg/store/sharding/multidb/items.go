@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/ids"
@@ -200,6 +201,17 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 		func(ctx context.Context, c int, last *visibility.Item) ([]visibility.Item, error) {
 			return s.dbs[c].Owned(ctx, owner, cmp.Or(last, &visibility.Item{Item: after}).Item, limit)
 		})
+}
+
+// CountNotLive implements [store.Owner] with at most one statement per database.
+func (s *Store) CountNotLive(ctx context.Context, items []likes.Item) (int64, error) {
+	var sum atomic.Int64
+	err := s.byHome(ctx, len(items), func(i int) likes.Item { return items[i] }, false, func(ctx context.Context, p part) error {
+		n, err := s.dbs[p.database].CountNotLive(ctx, pick(p, items))
+		sum.Add(n)
+		return err
+	})
+	return sum.Load(), err
 }
 
 // Names implements [ids.Store].

@@ -25,10 +25,9 @@ type Guards map[string]any
 // Features are the item types and the optional tables that a store's API servers use.
 type Features struct {
 	// ItemTypes is empty for the default types.
-	ItemTypes    map[string]int `json:"item_types,omitempty"`
-	Changes      bool           `json:"changes,omitzero"`
-	Top          bool           `json:"top,omitzero"`
-	LatestLikers bool           `json:"latest_likers,omitzero"`
+	ItemTypes map[string]int `json:"item_types,omitempty"`
+	Changes   bool           `json:"changes,omitzero"`
+	Top       bool           `json:"top,omitzero"`
 	// ChangeRetention is how long the change feed keeps a change. It is 0 if an earlier release recorded the features.
 	ChangeRetention time.Duration `json:"change_retention,omitzero"`
 }

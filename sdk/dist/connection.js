@@ -1,0 +1,64 @@
+// The credentials and requests of likectl/server.
+import { checkOptions, userOf } from "./check.js";
+import { headersWith, LikeError } from "./protocol.js";
+import { request } from "./request.js";
+import { secretOf, signJwt } from "./signing.js";
+import { resolveToken } from "./token.js";
+const environment = () => globalThis.process?.env;
+/** Sends requests to one server, as the service or for a viewer. */
+export class Connection {
+    #options;
+    constructor(options) {
+        const url = /^https?:\/\//i.test(String(options?.url).trim()) && new URL(options.url).href.replace(/\/$/, "");
+        if (!url)
+            throw new TypeError('new Likes needs the option url, such as {url: "http://127.0.0.1:8080"}');
+        checkOptions("Likes", options, ["url", "secret", "token", "issuer", "audience"]);
+        const secret = options.secret || (options.token ? undefined : environment()?.LIKECTL_SECRET);
+        if (!secret && !options.token) {
+            throw new TypeError("new Likes needs the option secret or token, or the environment variable LIKECTL_SECRET");
+        }
+        const name = options.secret ? "the option secret" : "LIKECTL_SECRET";
+        this.#options = { ...options, url, secret: secret ? secretOf(secret, name) : undefined };
+    }
+    sign(sub, scope, seconds) {
+        const { secret, issuer = "likectl", audience = "likectl" } = this.#options;
+        if (!secret)
+            throw new TypeError("signToken needs the option secret; a service token cannot sign");
+        return signJwt(secret, { iss: issuer, aud: audience, sub, scope, exp: Math.floor(Date.now() / 1000 + seconds) });
+    }
+    /** Requests for a signed-out visitor carry no token, because a service sees private items. */
+    async as(viewer, method, route, fields, more = {}) {
+        if (viewer)
+            return this.call(method, route, { ...fields, user_id: userOf(viewer, "viewer") }, more);
+        const [answer] = await this.#send(method, route, fields, headersWith(undefined, more));
+        return answer;
+    }
+    async call(method, route, fields, more = {}) {
+        const [answer] = await this.sendAsService(method, route, fields, more);
+        return answer;
+    }
+    async sendAsService(method, route, fields, more = {}) {
+        const token = this.#options.token || (() => this.sign("1", "service", 900));
+        try {
+            return await this.#send(method, route, fields, headersWith(await resolveToken(token), more));
+        }
+        catch (error) {
+            if (error instanceof LikeError && error.code.startsWith("token_"))
+                error.message = this.#explainRefusal(error);
+            throw error;
+        }
+    }
+    #explainRefusal({ code, message }) {
+        const server = `the server at ${this.#options.url}`;
+        if (this.#options.token)
+            return `${message}; the option token must be a service token of ${server}`;
+        const wrongTime = code === "token_expired" || /\bexp\b/.test(message);
+        if (!wrongTime)
+            return `${message}; the secret must be that of ${server}`;
+        const now = new Date(Date.now()).toISOString();
+        return `${server} refuses a new token, because its clock differs from this process's, which says ${now}; correct the clock, or in a test use the real time for this call`;
+    }
+    #send(method, route, fields, headers) {
+        return request(method, `${this.#options.url}/v1/${route}`, fields, { headers });
+    }
+}
