@@ -59,7 +59,8 @@ type Count struct {
 // unknown and must not be shown as "not liked".
 type Membership struct {
 	Liked bool
-	// Clock is the register's clock, 0 if no operation ever touched the edge.
+	// Clock is the register's clock, 0 if no operation ever touched the edge. The read of a feed without version tokens may
+	// return a lower one.
 	Clock Clock
 	// LikedAt is when the user liked the item. It is zero if Liked is false, or if the result comes from a cache that
 	// does not store the time.

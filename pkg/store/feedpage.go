@@ -12,6 +12,8 @@ import (
 type PageQuery struct {
 	CountsOf, EdgesOf []likes.Item
 	User              likes.UserID
+	// SkipClocks lets the store leave the edges' clocks 0, if that is cheaper.
+	SkipClocks bool
 }
 
 // PageResult holds the stored rows that a [PageQuery] asks for.

@@ -26,7 +26,8 @@ func (f *feed) PageCounts(ctx context.Context, counters []likes.Counter, items [
 	if !f.indexedByItem(ctx) {
 		f.Service.PageCounts(ctx, counters, items, seen, out)
 	} else if likes.ValidCountsPage(counters, items, out) {
-		f.edges, f.read = f.countsByItem(ctx, counters, store.PageQuery{CountsOf: items, User: f.user, EdgesOf: f.items}, out)
+		q := store.PageQuery{CountsOf: items, User: f.user, EdgesOf: f.items, SkipClocks: true}
+		f.edges, f.read = f.countsByItem(ctx, counters, q, out)
 	}
 }
 

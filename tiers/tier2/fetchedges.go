@@ -12,9 +12,12 @@ import (
 )
 
 // fetchMissing fetches the edges that memory cannot answer. turn says how the read waits in the primary's queue.
-func (s *Service) fetchMissing(ctx context.Context, turn fallback.Turn, set reactioncache.Set, keys []likes.Edge, from *Reads) []localcache.Answer[edge] {
+func (s *Service) fetchMissing(ctx context.Context, turn fallback.Turn, set reactioncache.Set, keys []likes.Edge, seen []likes.Version, from *Reads) []localcache.Answer[edge] {
 	answers := make([]localcache.Answer[edge], len(keys))
+	histories, indexed := s.setSource.(reactioncache.HistoryReader)
 	switch {
+	case set.IsLong() && indexed && turn == fallback.Direct && !s.comparesClocks(seen):
+		s.fetchStates(ctx, histories, keys, answers, from)
 	case set != "":
 		// Go to the primary. A set shows another instance's like at once, and a cache entry or a running fetch may be older.
 		s.fetchStored(ctx, turn, keys, answers, from)
@@ -87,6 +90,36 @@ func (s *Service) fetchStored(ctx context.Context, turn fallback.Turn, keys []li
 
 	for i, v := range stored {
 		out[i].Value = s.edges.Truth(keys[i], v, began)
+		from.Miss++
+	}
+}
+
+// fetchStates is like fetchStored, but reads no clocks, since each of a long history would be a read from the disk. An edge
+// keeps the clock that was known before the read. That is never too high, so any later write replaces it.
+func (s *Service) fetchStates(ctx context.Context, db reactioncache.HistoryReader, keys []likes.Edge, out []localcache.Answer[edge], from *Reads) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
+	defer cancel()
+
+	began := time.Now()
+	epoch := likes.Epoch(s.epoch.Load())
+	clocks := make([]likes.Clock, len(keys))
+	for i, e := range keys {
+		if known, _, _ := s.edges.Last(e); known.Epoch == epoch {
+			clocks[i] = clockOf(known.CacheValue)
+		}
+	}
+
+	rows := make([]likes.Register, len(keys))
+	err := s.primaryBreaker.Do(ctx, func(ctx context.Context) error { return db.States(ctx, keys, rows) })
+	if err != nil {
+		s.fetchElsewhere(ctx, keys, err, out, from)
+		return
+	}
+
+	for i, row := range rows {
+		row.Clock = clocks[i]
+		out[i].Value = edgeOf(row, epoch)
+		s.edges.Truth(keys[i], out[i].Value, began)
 		from.Miss++
 	}
 }

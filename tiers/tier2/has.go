@@ -37,8 +37,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 
 	// The set is final unless a version token or the spool may be newer.
 	now := time.Now()
-	nothingSpooled := s.spool == nil || s.spool.Len() == 0
-	if set != "" && len(seen) == 0 && nothingSpooled && s.current(store.CacheValue{Epoch: epoch}) {
+	if set != "" && !s.comparesClocks(seen) && s.current(store.CacheValue{Epoch: epoch}) {
 		page.AnswerFromSet(set, s.edges.Recent(user, now))
 	}
 
@@ -72,6 +71,11 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	s.hooks.read(Edges, from)
 }
 
+// comparesClocks reports whether stored edges must be compared with version tokens or spooled operations.
+func (s *Service) comparesClocks(seen []likes.Version) bool {
+	return len(seen) > 0 || s.spool != nil && s.spool.Len() > 0
+}
+
 // setGeneration returns the current generation of the cached user sets, or 0 if they may be too old (rule R6 in doc.go).
 func (s *Service) setGeneration(epoch likes.Epoch) reactioncache.Generation {
 	if !s.cacheTrusted() {
@@ -100,7 +104,7 @@ func (s *Service) answerMissing(ctx context.Context, page *reactioncache.OwnPage
 		turn = fallback.TurnOfEdges(ctx, page.Missing, seen, s.justWritten)
 	}
 
-	for n, fetched := range s.fetchMissing(ctx, turn, set, page.Missing, from) {
+	for n, fetched := range s.fetchMissing(ctx, turn, set, page.Missing, seen, from) {
 		e := page.Missing[n]
 		m := s.answerFetched(e, fetched, from)
 		if required, lost := s.requiredClock(seen, e); m.Clock < required {

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	pagesStatement = "likectl_pages"
+	pagesStatement      = "likectl_pages"
+	indexPagesStatement = "likectl_index_pages"
 
 	// indexScan ends a subquery with a limit that limits nothing. The planner then prefers a quick start, and so avoids a
 	// bitmap scan, which costs half as much again for the few rows of one item.
@@ -20,7 +21,11 @@ const (
 	//
 	// Most users have very few edges. One probe finds that out, and only the items among those edges are then read.
 	// The limit is hidden from the planner, which would otherwise expect fewer rows and sort all of the user's edges.
-	pagesSQL = `
+	pagesSQL = pagesHeadSQL + "clock" + pagesTailSQL
+	// indexPagesSQL omits the clocks, and so needs only edgesByUser. Each row of an old like would be a read from the disk.
+	indexPagesSQL = pagesHeadSQL + "0::bigint as clock" + pagesTailSQL
+
+	pagesHeadSQL = `
 select i.n, k.counter, k.count, k.version, null::bool, null::timestamptz
 from (select unnest($1::smallint[]) as t, unnest($2::bigint[]) as id, generate_series(1::bigint, cardinality($2::bigint[])) as n) i
 cross join lateral (select counter, count, version from counters where item_id + 0 = i.id and item_type + 0 = i.t ` + indexScan + `) k
@@ -34,7 +39,8 @@ cross join lateral (
 cross join lateral (
 	select n from (select generate_series(v.first, v.last) as n) s where cardinality(own.ids) = 10 or ($7::bigint[])[n] = any(own.ids) offset 0) i
 cross join lateral (
-	select counter, clock, liked, liked_at from edges
+	select counter, liked, liked_at, `
+	pagesTailSQL = ` from edges
 	where user_id = v.u and item_type = ($6::smallint[])[i.n] and item_id = ($7::bigint[])[i.n] ` + indexScan + `) e`
 )
 
@@ -45,15 +51,19 @@ func (s *Store) ReadPages(ctx context.Context, queries []*store.PageQuery, out [
 	counted, positions := distinctItems(queries)
 	reacted := make([]likes.Item, 0, len(positions))
 	starts := make([]int64, len(queries)+1) // query i asks for the edges of reacted[starts[i]:starts[i+1]]
+	statement := indexPagesStatement
 	for i, q := range queries {
 		reacted = append(reacted, q.EdgesOf...)
 		starts[i+1] = int64(len(reacted))
+		if len(q.EdgesOf) > 0 && !q.SkipClocks {
+			statement = pagesStatement
+		}
 	}
 
 	var epoch likes.Epoch
 	rows := make([]store.PageCount, 0, 2*len(counted))
 	counts := make([][]store.PageCount, len(counted))
-	err := s.readIn(ctx, "read counts and edges", pagesStatement, func(p *params) {
+	err := s.readIn(ctx, "read counts and edges", statement, func(p *params) {
 		encodeItems(p, counted)
 		p.int8s(len(queries), func(i int) int64 { return int64(queries[i].User) })
 		p.int8s(len(queries), func(i int) int64 { return starts[i] + 1 })

@@ -27,7 +27,7 @@ var (
 	edgesByFortnight = index{table: "edges", suffix: "_by_fortnight", columns: "(" + likedFortnightSQL + ", counter, item_type, item_id, liked_at, user_id) where " + inFortnightsSQL}
 
 	// edgesByUser replaces edges_by_user of the first migration, which has the counter before the item. With its included
-	// columns, a user's lists and totals need no rows, each of which lies on another page.
+	// columns, a user's feeds, lists and totals need no rows, each of which lies on another page.
 	edgesByUser = index{table: "edges", suffix: "_by_user_item", columns: "(user_id, item_type, item_id desc, counter)", included: "liked, liked_at"}
 
 	// The counts keep their primary keys, in whose order audits and copies walk them. Only the first like of an

@@ -8,22 +8,38 @@ import (
 )
 
 const (
-	itemEdgesStatement = "likectl_item_edges"
+	itemEdgesStatement  = "likectl_item_edges"
+	itemStatesStatement = "likectl_item_states"
 
 	// itemEdgesSQL returns all edges from the user $1 to the items in $2 and $3.
-	itemEdgesSQL = `
+	itemEdgesSQL = itemEdgesHeadSQL + "clock" + itemEdgesTailSQL
+	// itemStatesSQL omits the clocks, and so needs only edgesByUser.
+	itemStatesSQL = itemEdgesHeadSQL + "0::bigint" + itemEdgesTailSQL
+
+	itemEdgesHeadSQL = `
 select e.* from (select unnest($2::smallint[]) as t, unnest($3::bigint[]) as id) i
 cross join lateral (
-	select item_type, item_id, liked, clock, liked_at, counter from edges
+	select item_type, item_id, liked, `
+	itemEdgesTailSQL = `, liked_at, counter from edges
 	where user_id = $1::bigint and item_type = i.t and item_id = i.id ` + indexScan + `) e`
 )
+
+// States reads edges of one user, and leaves their clocks 0. It needs [Store.IndexedByItem].
+func (s *Store) States(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	stored := map[likes.Edge]likes.Register{}
+	err := s.edgesOfOne(ctx, itemStatesStatement, queriesByUser(edges)[0], stored)
+	for i, e := range edges {
+		out[i] = stored[e]
+	}
+	return err
+}
 
 // registersByItem reads edges with at most one index probe for each pair of user and item, however many edges a user has.
 func (s *Store) registersByItem(ctx context.Context, edges []likes.Edge, out []likes.Register) (err error) {
 	queries := queriesByUser(edges)
 	stored := map[likes.Edge]likes.Register{}
 	if len(queries) == 1 {
-		err = s.edgesOfOne(ctx, queries[0], stored)
+		err = s.edgesOfOne(ctx, itemEdgesStatement, queries[0], stored)
 	} else {
 		err = s.edgesOfSeveral(ctx, queries, stored)
 	}
@@ -54,8 +70,8 @@ func queriesByUser(edges []likes.Edge) []*store.PageQuery {
 
 // edgesOfOne reads one user's edges with an index probe for each item. A lone lookup is usually for a user with many edges,
 // because a user with few is cached whole.
-func (s *Store) edgesOfOne(ctx context.Context, q *store.PageQuery, stored map[likes.Edge]likes.Register) error {
-	return s.read(ctx, "read edges", itemEdgesStatement, func(p *params) {
+func (s *Store) edgesOfOne(ctx context.Context, statement string, q *store.PageQuery, stored map[likes.Edge]likes.Register) error {
+	return s.read(ctx, "read edges", statement, func(p *params) {
 		p.int8(int64(q.User))
 		encodeItems(p, q.EdgesOf)
 	}, func(row [][]byte) {

@@ -113,3 +113,22 @@ func TestListsTakeFewPagesWithAnyStatistics(t *testing.T) {
 		}
 	}
 }
+
+func TestAFeedWithoutClocksReadsNoRows(t *testing.T) {
+	t.Parallel()
+	r := newRaw(t, containers.SharedPostgres(t))
+	for _, sql := range []string{yearsSQL, "vacuum analyze edges", postgres.SessionSQL(time.Minute)} {
+		require.NoError(t, r.Exec(t.Context(), sql))
+	}
+
+	// User 7 has an edge to each of these items.
+	const items, edges = "'{1,1,1,1}', '{1,2,4,107}'", 4
+	pages := func(name, args string) int {
+		require.NoError(t, r.Exec(t.Context(), "prepare "+name+" as "+postgres.StatementSQL(name)))
+		return pagesOf(t, r.conn, name, args)
+	}
+	const visibilityMap = 1
+	ofOne, ofMany := "7, "+items, "'{}', '{}', '{7}', '{1}', '{4}', "+items
+	require.Equal(t, edges-visibilityMap, pages("likectl_item_edges", ofOne)-pages("likectl_item_states", ofOne))
+	require.Equal(t, edges-visibilityMap, pages("likectl_pages", ofMany)-pages("likectl_index_pages", ofMany))
+}

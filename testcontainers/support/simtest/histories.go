@@ -50,6 +50,16 @@ func (h Histories) UserItems(ctx context.Context, user likes.UserID, after likes
 	return items[:min(limit, len(items))], err
 }
 
+// States implements reactioncache.HistoryReader.
+func (h Histories) States(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	db, _ := h.SetSource.(store.RegisterReader)
+	err := store.ReadRegisters(ctx, db, edges, out)
+	for i := range out {
+		out[i].Clock = 0
+	}
+	return err
+}
+
 // Twin returns an item of type 2 that has the same fingerprint as the given one of type 1.
 func Twin(item likes.Item) likes.Item { return likes.Item{Type: 2, ID: item.ID ^ 3<<48} }
 

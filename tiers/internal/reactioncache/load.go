@@ -83,7 +83,7 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 	for i, w := range wants {
 		switch old := parse(taken[i].Data); {
 		case taken[i].Err != nil:
-		case old.isOf(w.generation) && old.isLong() && old.serves(nil): // another request has just stored it
+		case old.isOf(w.generation) && old.IsLong() && old.serves(nil): // another request has just stored it
 			out[i] = old
 		case old.isOf(w.generation) && old.updatable():
 			updates.Go(func() { out[i] = c.updated(ctx, w, old) })

@@ -49,14 +49,15 @@ func fingerprint(item likes.Item) uint32 {
 	return uint32(number * 0x9e3779b97f4a7c15 >> 32)
 }
 
-func (s Set) isLong() bool { return s != "" && s.word(sizeAt) < 0 }
+// IsLong reports whether the set is that of a long history.
+func (s Set) IsLong() bool { return s != "" && s.word(sizeAt) < 0 }
 
 // IsMarker reports whether the set answers for no item.
 func (s Set) IsMarker() bool { return s != "" && s.word(sizeAt) == markerSize }
 
 // omits reports whether the user may have an edge to the item that a long set leaves out.
 func (s Set) omits(item likes.Item) bool {
-	if !s.isLong() {
+	if !s.IsLong() {
 		return false
 	}
 	if s.IsMarker() {
@@ -78,5 +79,5 @@ func (s Set) MayHideWrite(item likes.Item, after time.Time) bool {
 
 // HasNotesSince reports whether the set has a note of every write since the given time. Only a long set keeps all its notes.
 func (s Set) HasNotesSince(t time.Time) bool {
-	return s.isLong() && s.word(timeAt) <= t.UnixMicro()
+	return s.IsLong() && s.word(timeAt) <= t.UnixMicro()
 }

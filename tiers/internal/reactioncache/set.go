@@ -105,7 +105,7 @@ func (s Set) bodyLen() int64 {
 }
 
 func (s Set) rows() Set {
-	if s == "" || s.isLong() {
+	if s == "" || s.IsLong() {
 		return ""
 	}
 	return s.body()
@@ -144,12 +144,12 @@ func (s Set) serves(items []likes.Item) bool {
 	if s.noteCount() > maxNotes {
 		return false
 	}
-	return s.isLong() || !slices.ContainsFunc(items, s.Noted)
+	return s.IsLong() || !slices.ContainsFunc(items, s.Noted)
 }
 
 // updatable reports whether reading the noted edges is enough to make the set current.
 func (s Set) updatable() bool {
-	return !s.isLong() && s.noteCount() <= maxReread && time.Since(time.Unix(s.word(timeAt), 0)) < maxAge
+	return !s.IsLong() && s.noteCount() <= maxReread && time.Since(time.Unix(s.word(timeAt), 0)) < maxAge
 }
 
 func (s Set) word(at int) int64 { return int64(binary.BigEndian.Uint64([]byte(s[at : at+8]))) } //nolint:gosec // the conversion preserves all bits

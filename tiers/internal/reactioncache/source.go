@@ -42,6 +42,8 @@ type HistoryReader interface {
 	IndexedByItem(ctx context.Context) bool
 	ShortHistories(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased, long []bool) error
 	UserItems(ctx context.Context, user likes.UserID, after likes.Item, limit int) ([]likes.Item, error)
+	// States reads some edges of one user, and leaves their clocks 0.
+	States(ctx context.Context, edges []likes.Edge, out []likes.Register) error
 }
 
 // Database reads from one database through its circuit breaker.
