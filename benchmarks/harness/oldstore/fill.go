@@ -17,18 +17,23 @@ const countSQL = `
 insert into counters (counter, item_type, item_id, count, version)
 select counter, item_type, item_id, count(*), 1 from edges group by 1, 2, 3`
 
-// Times gives the likes of a store distinct times, which end about now. The full size spans two and a half years.
-type Times struct{ first time.Time }
+// age is that of a store of any size. A smaller one, or one database of several, thus has the same share of recent likes.
+const age = 926 * 24 * time.Hour
 
-const likeInterval = 10 * time.Second
+// Times gives the likes of a store distinct times, which span two and a half years and end about now.
+type Times struct {
+	first    time.Time
+	interval time.Duration
+}
 
 // NewTimes returns the times for the given number of likes.
 func NewTimes(likes int) Times {
-	return Times{time.Now().Truncate(time.Hour).Add(-time.Duration(likes) * likeInterval)}
+	interval := (age / time.Duration(max(likes, 1))).Truncate(time.Millisecond)
+	return Times{time.Now().Truncate(time.Hour).Add(-time.Duration(likes) * interval), interval}
 }
 
 // Of returns the time of the like with an index.
-func (t Times) Of(i int) time.Time { return t.first.Add(time.Duration(i) * likeInterval) }
+func (t Times) Of(i int) time.Time { return t.first.Add(time.Duration(i) * t.interval) }
 
 // Fill stores likes in the given order, with their counts, in a database of tiers 1 to 3 that has none yet. With text ids, the
 // caller first replaces the numbers by their keys.
