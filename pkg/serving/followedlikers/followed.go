@@ -19,6 +19,9 @@ const (
 
 	// step is the number of followed users whose likes are looked up in one batch.
 	step = 100
+	// rowCost is the cost of reading a liker from a SQL database, in lookups of an edge. Each liker's row can be a read from
+	// the disk, while most lookups end in the index.
+	rowCost = 30
 )
 
 // Finder looks up likes by the users that a viewer follows.
@@ -58,9 +61,9 @@ func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, 
 	for i, item := range items {
 		switch n := counts[i].N; {
 		case n == 0:
-		case n >= int64(len(users)) || len(users) <= step:
+		case !f.listsCheaply(n, len(users)):
 			popular = append(popular, item)
-		default: // there are fewer likers than followed users, so reading the likers is cheaper
+		default:
 			likers, err := f.Edges.Likers(ctx, c, item, users[0]-1, len(users))
 			if err != nil {
 				return nil, false, err
@@ -90,6 +93,15 @@ func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, 
 		}
 	}
 	return found, partial, nil
+}
+
+// listsCheaply reports whether reading an item's likers costs less than looking up the followed users' edges.
+func (f Finder) listsCheaply(likers int64, users int) bool {
+	cost := likers
+	if f.Registers == nil {
+		cost *= rowCost
+	}
+	return users > step && cost < int64(users)
 }
 
 // follows returns up to MaxFollows users that the viewer follows, sorted by id. It

@@ -1,6 +1,7 @@
 package followedlikers_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -9,12 +10,25 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/followedlikers"
+	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/feedtest"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }
+
+// countedEdges counts the likers that were listed.
+type countedEdges struct {
+	store.Edges
+	listed int
+}
+
+func (e *countedEdges) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error) {
+	page, err := e.Edges.Likers(ctx, c, item, after, limit)
+	e.listed += len(page)
+	return page, err
+}
 
 func TestFind(t *testing.T) {
 	feedtest.Each(t, func(t *testing.T, r feedtest.Rig) {
@@ -32,11 +46,15 @@ func TestFind(t *testing.T) {
 		for n := range 1200 {
 			likers[3] = append(likers[3], 3001+n)
 		}
+		for n := range 80 {
+			likers[1] = append(likers[1], 3001+n)
+		}
 		for item, users := range likers {
 			r.Replay(tables.Map(users, func(user int) likes.Mutation { return feedtest.Write(likes.Set, user, item, time.Now()) })...)
 			r.Replay(feedtest.Write(likes.Clear, 4, item, time.Now()))
 		}
-		f := followedlikers.Finder{Databases: func() tables.Databases { return tables.Databases{Stores: []tables.Store{r.DB.Tables()}} }, Edges: r.DB, Catalog: r.DB}
+		edges := &countedEdges{Edges: r.DB}
+		f := followedlikers.Finder{Databases: func() tables.Databases { return tables.Databases{Stores: []tables.Store{r.DB.Tables()}} }, Edges: edges, Catalog: r.DB}
 		for viewer, want := range map[int64][5][]likes.UserID{
 			1:          {},
 			viewers[0]: {1: {6, 8, 10}, 2: {8}, 3: {10}},
@@ -52,5 +70,6 @@ func TestFind(t *testing.T) {
 			require.Equal(t, want, got)
 			require.Equal(t, viewer == slices.Max(viewers), partial)
 		}
+		require.Equal(t, 2*len(likers[2]), edges.listed, "only the smallest item's rows are worth reading")
 	})
 }
