@@ -13,8 +13,8 @@ import (
 // This file lays charts out without a plotting library, because such a library and its fonts would add megabytes to the
 // likectl binary. Positions are percentages of the plot area, so that a chart fits any width and its text keeps its size.
 
-// colors is the number of line colors in report.html.
-const colors = 6
+// report.html has so many colors for lines. Further lines repeat them with another of its dash patterns.
+const colors, dashes = 6, 3
 
 type point struct {
 	x, y float64
@@ -59,6 +59,7 @@ type mark struct {
 type curve struct {
 	Name   string
 	Color  int
+	Dash   int
 	Points string
 	Dots   []dot
 }
@@ -167,7 +168,7 @@ func (c chart) draw() drawing {
 	}
 
 	for i, l := range c.lines {
-		drawn := curve{Name: l.name, Color: i % colors}
+		drawn := curve{Name: l.name, Color: i % colors, Dash: i / colors % dashes}
 		points := c.drawable(l)
 		path := make([]string, len(points))
 		for n, p := range points {

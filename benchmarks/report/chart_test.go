@@ -25,3 +25,11 @@ func TestChartWithoutARangeOfValues(t *testing.T) {
 		}
 	}
 }
+
+func TestCurvesCanBeToldApart(t *testing.T) {
+	styles := map[[2]int]bool{}
+	for _, c := range (chart{lines: make([]line, 12)}).draw().Curves {
+		styles[[2]int{c.Color, c.Dash}] = true
+	}
+	require.Len(t, styles, 12)
+}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"likectl/benchmarks/result"
-	"likectl/benchmarks/workload"
 )
 
 // mainChart returns the chart below the verdict.
@@ -93,7 +92,7 @@ func byPercentile(entries []Entry) (chart, error) {
 			if err != nil {
 				return c, err
 			}
-			l := line{name: workload.Noun(k.Name)}
+			l := line{name: k.Name}
 			if len(entries) > 1 {
 				l.name = e.Name + ": " + l.name
 			}
