@@ -63,11 +63,8 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 	s.user = s.pick.user()
 	switch kind {
 	case Feed:
-		b = append(append(append(b, "GET /v1/reactions?item_type="...), s.target.ItemType...), "&item_ids="...)
-		for i := range FeedSize {
-			b = s.target.appendEscapedItem(comma(b, i), s.pick.item(), url.QueryEscape)
-		}
-		return s.head(s.appendUserID(b, "&user_id=", ""), nil), kind
+		s.body = s.appendItems(s.appendUserID(append(s.body[:0], '{'), `"user_id":"`, `",`), FeedSize)
+		return s.head(append(b, "POST /v1/reactions"...), s.body), kind
 	case Write:
 		return s.write(b), kind
 	case View:
@@ -88,12 +85,7 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 		s.user = e.user
 		return s.head(s.target.appendEscapedItem(b, e.item, url.QueryEscape), nil), kind
 	case Counts:
-		s.body = append(s.body[:0], `{"items":[`...)
-		for i := range page {
-			s.body = s.item(comma(s.body, i), s.pick.item())
-			s.body = append(s.body, '}')
-		}
-		s.body = append(s.body, `]}`...)
+		s.body = s.appendItems(append(s.body[:0], '{'), page)
 		return s.head(append(b, "POST /v1/counts"...), s.body), kind
 	default:
 		s.body = append(s.appendUserID(append(s.body[:0], '{'), `"user_id":"`, `",`), `"item_type":"`...)
@@ -105,6 +97,15 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 		s.body = append(s.body, `]}`...)
 		return s.head(append(b, "POST /v1/has_liked"...), s.body), Has
 	}
+}
+
+// appendItems ends a JSON object with the member "items", which has n random items.
+func (s *source) appendItems(b []byte, n int) []byte {
+	b = append(b, `"items":[`...)
+	for i := range n {
+		b = append(s.item(comma(b, i), s.pick.item()), '}')
+	}
+	return append(b, `]}`...)
 }
 
 // kind chooses a random kind of request, according to Mix.Weights.

@@ -40,7 +40,7 @@ func draw(t *testing.T, name string, n int) tally {
 		require.Equal(t, "Bearer t", req.Header.Get("Authorization"))
 		body, err := io.ReadAll(req.Body)
 		require.NoError(t, err)
-		require.Equal(t, k != Count && k != Feed, json.Valid(body), "%s", body)
+		require.Equal(t, k != Count, json.Valid(body), "%s", body)
 		if k != Write {
 			continue
 		}
