@@ -82,7 +82,7 @@ func (d diagnosis) databaseIsBusy() bool {
 
 // viral reports whether one item causes much of the load. Hot items alone do not show that: an ordinary load has them too.
 func (d diagnosis) viral() bool {
-	return d.Now.HotItems > 0 && (d.Hottest == nil || *d.Hottest >= viralShare*d.Now.Likes)
+	return d.Now.HotItems > 0 && (d.Hottest == nil || *d.Hottest >= viralShare*(d.Now.Likes+d.Now.Unlikes))
 }
 
 // cureForOneDatabase chooses the cure at tiers 1 and 2, which have the same write capacity.

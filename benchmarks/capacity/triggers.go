@@ -93,7 +93,7 @@ func Triggers(o *Observation) []Trigger {
 		add(lateCounts, delay, 1, "s", "")
 	}
 	if s.Tier < topTier {
-		add(fmt.Sprintf("likes, against tier %d's rule of thumb", s.Tier), new(s.Likes*float64(o.Instances)), References[s.Tier-1].Likes, "/s", "")
+		add(fmt.Sprintf("likes, against tier %d's rule of thumb", s.Tier), new((s.Likes+s.Unlikes)*float64(o.Instances)), References[s.Tier-1].Likes, "/s", "")
 	}
 	return all
 }

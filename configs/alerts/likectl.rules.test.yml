@@ -63,9 +63,9 @@ tests:
   - name: "LikectlHighErrorRate: 0.2 % fail"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="GET /v1/counts",status="200"}', values: '0+998x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="GET /v1/counts",status="200",le="0.05"}', values: '0+998x80'}
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/view",status="503"}', values: '0+2x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="read",route="GET /v1/counts",status="200"}', values: '0+998x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="read",route="GET /v1/counts",status="200",le="0.05"}', values: '0+998x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/view",status="503"}', values: '0+2x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -73,9 +73,9 @@ tests:
   - name: "no alert: 0.05 % fail, and many are the clients' fault"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/view",status="200"}', values: '0+20000x80'}
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/view",status="503"}', values: '0+10x80'}
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/view",status="404"}', values: '0+900x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/view",status="200"}', values: '0+20000x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/view",status="503"}', values: '0+10x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/view",status="404"}', values: '0+900x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -83,8 +83,8 @@ tests:
   - name: "no alert: few requests, one of them failed"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/view",status="200"}', values: '0+1x80'}
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/view",status="503"}', values: '0x20 1x60'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/view",status="200"}', values: '0+1x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/view",status="503"}', values: '0x20 1x60'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -92,9 +92,9 @@ tests:
   - name: "HighWriteLatency: 2 % of likes above 100 ms"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/like",status="200"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="POST /v1/like",status="200",le="0.1"}', values: '0+980x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="POST /v1/like",status="200",le="+Inf"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/like",status="200"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="write",route="POST /v1/like",status="200",le="0.1"}', values: '0+980x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="write",route="POST /v1/like",status="200",le="+Inf"}', values: '0+1000x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
@@ -102,9 +102,9 @@ tests:
   - name: "HighWriteLatency: 2 % of unlikes above 100 ms"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="DELETE /v1/like",status="200"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="DELETE /v1/like",status="200",le="0.1"}', values: '0+980x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="DELETE /v1/like",status="200",le="+Inf"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="DELETE /v1/like",status="200"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="write",route="DELETE /v1/like",status="200",le="0.1"}', values: '0+980x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="write",route="DELETE /v1/like",status="200",le="+Inf"}', values: '0+1000x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
@@ -112,9 +112,9 @@ tests:
   - name: "no alert: 0.5 % of likes above 100 ms"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/like",status="200"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="POST /v1/like",status="200",le="0.1"}', values: '0+995x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="POST /v1/like",status="200",le="+Inf"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/like",status="200"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="write",route="POST /v1/like",status="200",le="0.1"}', values: '0+995x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="write",route="POST /v1/like",status="200",le="+Inf"}', values: '0+1000x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
@@ -122,32 +122,32 @@ tests:
   - name: "HighReadLatency: 2 % of counts above 50 ms"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/counts",status="200"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="POST /v1/counts",status="200",le="0.05"}', values: '0+980x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="POST /v1/counts",status="200",le="+Inf"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="read",route="POST /v1/counts",status="200"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="read",route="POST /v1/counts",status="200",le="0.05"}', values: '0+980x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="read",route="POST /v1/counts",status="200",le="+Inf"}', values: '0+1000x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
         exp_samples: [{labels: '{alertname="HighReadLatency"}', value: 1}]
-  - name: "HighReadLatency: 2 % of has_liked above 50 ms"
+  - name: "HighReadLatency: 2 % of the like button's reads above 50 ms"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="GET /v1/has_liked",status="200"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="GET /v1/has_liked",status="200",le="0.05"}', values: '0+980x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="GET /v1/has_liked",status="200",le="+Inf"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="read",route="POST /v1/reactions",status="200"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="read",route="POST /v1/reactions",status="200",le="0.05"}', values: '0+980x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="read",route="POST /v1/reactions",status="200",le="+Inf"}', values: '0+1000x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
         exp_samples: [{labels: '{alertname="HighReadLatency"}', value: 1}]
-  - name: "no alert: 0.5 % of counts above 50 ms, and slow listings"
+  - name: "no alert: 0.5 % of counts above 50 ms, and slow batches"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="GET /v1/count",status="200"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="GET /v1/count",status="200",le="0.05"}', values: '0+995x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="GET /v1/count",status="200",le="+Inf"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="GET /v1/likers",status="200"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="GET /v1/likers",status="200",le="0.05"}', values: '0+500x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="GET /v1/likers",status="200",le="+Inf"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="read",route="GET /v1/count",status="200"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="read",route="GET /v1/count",status="200",le="0.05"}', values: '0+995x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="read",route="GET /v1/count",status="200",le="+Inf"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/likes:batch",status="200"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="write",route="POST /v1/likes:batch",status="200",le="0.1"}', values: '0+500x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="write",route="POST /v1/likes:batch",status="200",le="+Inf"}', values: '0+1000x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
@@ -300,8 +300,8 @@ tests:
   - name: "LikectlManyRefused: 20 %"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/view",status="200"}', values: '0+800x80'}
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/view",status="429"}', values: '0+200x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/view",status="200"}', values: '0+800x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/view",status="429"}', values: '0+200x80'}
       - {series: 'likectl_rate_limited_total{job="likectl",instance="a",bucket="ip"}', values: '0+200x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -310,7 +310,7 @@ tests:
   - name: "no alert: 5 %"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/view",status="200"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/view",status="200"}', values: '0+1000x80'}
       - {series: 'likectl_rate_limited_total{job="likectl",instance="a",bucket="ip"}', values: '0+50x80'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -658,10 +658,10 @@ tests:
   - name: "no alert: all at once, for 45 s"
     interval: 15s
     input_series:
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="POST /v1/like",status="503"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="POST /v1/like",status="503",le="0.1"}', values: '0x80'}
-      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",route="GET /v1/count",status="200"}', values: '0+1000x80'}
-      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",route="GET /v1/count",status="200",le="0.05"}', values: '0x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="write",route="POST /v1/like",status="503"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="write",route="POST /v1/like",status="503",le="0.1"}', values: '0x80'}
+      - {series: 'likectl_http_request_duration_seconds_count{job="likectl",instance="a",kind="read",route="GET /v1/count",status="200"}', values: '0+1000x80'}
+      - {series: 'likectl_http_request_duration_seconds_bucket{job="likectl",instance="a",kind="read",route="GET /v1/count",status="200",le="0.05"}', values: '0x80'}
       - {series: 'likectl_commit_failures_total{job="likectl",instance="a",kind="write",reason="other"}', values: '0+9x80'}
       - {series: 'process_open_fds{job="likectl",instance="a"}', values: '99x80'}
       - {series: 'process_max_fds{job="likectl",instance="a"}', values: '100x80'}

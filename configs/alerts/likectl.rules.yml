@@ -52,18 +52,18 @@ groups:
           run: "likectl top --data DIR --admin http://127.0.0.1:9090; the log has every failed request by its id"
       - alert: HighWriteLatency
         expr: |
-          1 - sum by (job) (rate(likectl_http_request_duration_seconds_bucket{route=~"(POST|DELETE) /v1/like",le="0.1"}[2m]))
-            / sum by (job) (rate(likectl_http_request_duration_seconds_count{route=~"(POST|DELETE) /v1/like"}[2m])) > 0.01
+          1 - sum by (job) (rate(likectl_http_request_duration_seconds_bucket{kind="write",route!~".*:batch",le="0.1"}[2m]))
+            / sum by (job) (rate(likectl_http_request_duration_seconds_count{kind="write",route!~".*:batch"}[2m])) > 0.01
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "P99 of likes is above 100 ms: {{ $value | humanizePercentage }} take longer (target: P99 below 50 ms)"
+          summary: "P99 of single writes is above 100 ms: {{ $value | humanizePercentage }} take longer (target: P99 below 50 ms)"
           data: "No data is at risk: a like is acknowledged only when it is durable."
           run: "likectl top --data DIR --admin http://127.0.0.1:9090 shows how long commits take; if they are slow, the database or its disk is slow: likectl doctor -c FILE"
       - alert: HighReadLatency
         expr: |
-          1 - sum by (job) (rate(likectl_http_request_duration_seconds_bucket{route=~"GET /v1/count|(GET|POST) /v1/(counts|has_liked)",le="0.05"}[2m]))
-            / sum by (job) (rate(likectl_http_request_duration_seconds_count{route=~"GET /v1/count|(GET|POST) /v1/(counts|has_liked)"}[2m])) > 0.01
+          1 - sum by (job) (rate(likectl_http_request_duration_seconds_bucket{kind="read",le="0.05"}[2m]))
+            / sum by (job) (rate(likectl_http_request_duration_seconds_count{kind="read"}[2m])) > 0.01
         for: 2m
         labels: {severity: page}
         annotations:

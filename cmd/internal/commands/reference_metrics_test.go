@@ -30,7 +30,7 @@ func metricsPage(t *testing.T, p *page) {
 
 	// A server exports these metrics only after their first event.
 	m := telemetry.New()
-	m.Request("", http.StatusOK, 0)
+	m.Request("", "", http.StatusOK, 0)
 	m.Flushed("", 0, 0, nil)
 	m.KeysRead("", nil)
 	m.Abuse([]string{""}, []string{""})

@@ -74,7 +74,7 @@ func TestTheMetricsAreThoseOfTheReadme(t *testing.T) {
 		`likectl_operations_total{operation="like",outcome="unchanged"} 1`,
 		`likectl_operations_total{operation="unlike",outcome="changed"} 0`,
 		`likectl_commit_operations_sum{kind="write"} 2`,
-		`likectl_http_request_duration_seconds_count{route="POST /v1/like",status="200"} 2`,
+		`likectl_http_request_duration_seconds_count{kind="write",route="POST /v1/like",status="200"} 2`,
 		"likectl_reconcile_checked_total 1",
 		"likectl_drift_ratio 0",
 		"likectl_drift_age_seconds 0",
@@ -83,7 +83,7 @@ func TestTheMetricsAreThoseOfTheReadme(t *testing.T) {
 	}
 	// The thresholds in docs/operations.md are bounds of buckets.
 	for _, bound := range []string{"0.02", "0.05", "0.1"} {
-		require.Contains(t, text, `likectl_http_request_duration_seconds_bucket{route="POST /v1/like",status="200",le="`+bound+`"}`)
+		require.Contains(t, text, `likectl_http_request_duration_seconds_bucket{kind="write",route="POST /v1/like",status="200",le="`+bound+`"}`)
 	}
 }
 

@@ -144,7 +144,7 @@ func TestHistoryIsBoundedAndFindingsExpire(t *testing.T) {
 	}
 	require.Empty(t, get().Times)
 
-	m.Request("GET /v1/count", http.StatusServiceUnavailable, time.Millisecond)
+	m.Request("read", "GET /v1/count", http.StatusServiceUnavailable, time.Millisecond)
 	d.sample()
 	s := get()
 	require.Equal(t, "100 % of requests fail", s.Findings[0].What)

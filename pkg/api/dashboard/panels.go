@@ -55,7 +55,10 @@ func quantiles(of func(*metricsclient.Signals) metricsclient.Latency) []line {
 // panels defines the page's panels, in display order. The Grafana dashboard in
 // configs/grafana/likectl.json has the same panels.
 var panels = []panel{
-	{"Likes", perSecond, 0, 1, one(func(s *metricsclient.Signals) *float64 { return &s.Likes })},
+	{"Likes", perSecond, 0, 1, []line{
+		{"likes", func(s *metricsclient.Signals) *float64 { return &s.Likes }},
+		{"unlikes", func(s *metricsclient.Signals) *float64 { return &s.Unlikes }},
+	}},
 	{"Reads", perSecond, 0, 1, one(func(s *metricsclient.Signals) *float64 { return &s.Reads })},
 	{"Error rate", "%", maxErrorPercent, 1, one(errorPercent)},
 	{"Kafka lag", "s", maxLag, 3, []line{
@@ -94,32 +97,38 @@ func percent(part, whole float64) *float64 {
 type plot struct {
 	panel
 	Series []series `json:"series"`
-	// Total is the number of events over the whole history. It is set only for panels that show a rate per second.
-	Total *float64 `json:"total"`
 }
 
 type series struct {
 	Label  string     `json:"label"`
 	Values []*float64 `json:"values"`
+	// Total is the number of events over the whole history. It is set only in panels that show a rate per second.
+	Total *float64 `json:"total"`
 }
 
 func plots(in *Instance, samples []metricsclient.Signals) []plot {
 	all := make([]plot, len(panels))
 	for i, p := range panels {
 		all[i].panel = p
-		total := 0.0
 		for _, l := range p.lines {
-			values := make([]*float64, len(samples))
-			for n := range samples {
-				if v := l.value(&samples[n]); v != nil && in.Tier >= p.FromTier {
-					values[n], total = new(math.Round(*v*1000)/1000), total+*v*samples[n].Seconds
-				}
-			}
-			all[i].Series = append(all[i].Series, series{l.label, values})
-		}
-		if p.Unit == perSecond {
-			all[i].Total = new(math.Round(total))
+			all[i].Series = append(all[i].Series, p.seriesOf(l, in.Tier, samples))
 		}
 	}
 	return slices.DeleteFunc(all, func(p plot) bool { return p.Title == changesPanel && !in.Changes })
+}
+
+func (p panel) seriesOf(l line, tier int, samples []metricsclient.Signals) series {
+	s := series{Label: l.label, Values: make([]*float64, len(samples))}
+	total := 0.0
+	for n := range samples {
+		if v := l.value(&samples[n]); v != nil && tier >= p.FromTier {
+			s.Values[n] = new(math.Round(*v*1000) / 1000)
+			total += *v * samples[n].Seconds
+		}
+	}
+
+	if p.Unit == perSecond {
+		s.Total = new(math.Round(total))
+	}
+	return s
 }

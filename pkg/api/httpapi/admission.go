@@ -11,7 +11,9 @@ import (
 type effect int
 
 const (
-	readOnly effect = iota
+	// undeclared is for the refusal of an unknown route. No route of the API may have it.
+	undeclared effect = iota
+	readOnly
 	// polling is a read that may be idle for long.
 	polling
 	// reacting changes likes or other counters. It waits for its turn in [call.write], once it is known to be valid.
@@ -19,6 +21,11 @@ const (
 	// managing changes items, blocks, follows or users. It has a queue of its own, so that no burst of likes delays it.
 	managing
 )
+
+// kind returns the label by which the dashboard, the commands, Grafana and the alerts tell reads from writes.
+func (e effect) kind() string {
+	return [...]string{undeclared: "other", readOnly: "read", polling: "read", reacting: "write", managing: "write"}[e]
+}
 
 const (
 	// narrowPlaces is how many writes run while reads pile up. More would fill the statements that they share with feeds.

@@ -39,8 +39,9 @@ type Verifier interface {
 var _ Verifier = (*auth.Authority)(nil)
 
 // Observer is called for every response. The route is a pattern, never a path, so the number of routes is bounded.
+// Its kind is "read" or "write", or "other" for an unknown route.
 type Observer interface {
-	Request(route string, status int, took time.Duration)
+	Request(kind, route string, status int, took time.Duration)
 }
 
 // Limits holds the limits on the size, duration and concurrency of requests.
@@ -311,7 +312,7 @@ func (a *API) register(routes []route) {
 
 // refuse returns a route that always responds with an error.
 func refuse(err error) *route {
-	return &route{serve: func(context.Context, *call) error { return err }}
+	return &route{effect: undeclared, serve: func(context.Context, *call) error { return err }}
 }
 
 func (a *API) notFound(w http.ResponseWriter, r *http.Request) {
@@ -386,7 +387,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, name string, rt *rou
 			c.endSpan(span)
 		}
 		if a.cfg.Observer != nil {
-			a.cfg.Observer.Request(name, c.status, time.Since(start)-c.waited)
+			a.cfg.Observer.Request(rt.effect.kind(), name, c.status, time.Since(start)-c.waited)
 		}
 		c.release()
 	}()

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -578,11 +579,11 @@ func (panicking) Apply(context.Context, []likes.Mutation) []likes.Result {
 // observer records the calls to an Observer.
 type observer struct{ got []string }
 
-func (w *observer) Request(route string, status int, took time.Duration) {
+func (w *observer) Request(kind, route string, status int, took time.Duration) {
 	if took <= 0 {
 		route = "no time: " + route
 	}
-	w.got = append(w.got, fmt.Sprint(route, " ", status))
+	w.got = append(w.got, fmt.Sprint(kind, ": ", route, " ", status))
 }
 
 func TestAPI_APanicIsA500AndTheNextRequestIsServed(t *testing.T) {
@@ -595,7 +596,7 @@ func TestAPI_APanicIsA500AndTheNextRequestIsServed(t *testing.T) {
 	require.Contains(t, f.log.String(), "hunter2")
 	require.Contains(t, f.log.String(), a.header.Get("X-Request-Id"))
 	require.Zero(t, f.counted())
-	require.Equal(t, []string{"POST /v1/like 500", "GET /v1/count 200"}, w.got)
+	require.Equal(t, []string{"write: POST /v1/like 500", "read: GET /v1/count 200"}, w.got)
 }
 
 func TestAPI_ObserverSeesRoutesAndNeverPaths(t *testing.T) {
@@ -606,7 +607,30 @@ func TestAPI_ObserverSeesRoutesAndNeverPaths(t *testing.T) {
 	f.do(f.request("HEAD", "/v1/like", "", ""))
 	f.do(f.request("GET", "/v1/secret/123", "", ""))
 	f.do(f.request("GET", "/a//b", "", ""))
-	require.Equal(t, []string{"POST /v1/like 200", "GET /v1/count 200", "other /v1/like 405", "other 404", "other 404"}, w.got)
+	want := []string{"write: POST /v1/like 200", "read: GET /v1/count 200", "other: other /v1/like 405", "other: other 404", "other: other 404"}
+	require.Equal(t, want, w.got)
+}
+
+// Another test checks that the document has every route.
+func TestAPI_EveryRouteReadsOrWrites(t *testing.T) {
+	w := &observer{}
+	f := newFixture(t, func(c *Config) { c.Observer = w })
+	readsWithPost := []string{"POST /v1/counts", "POST /v1/has_liked", "POST /v1/reactions", "POST /v1/stream"}
+	for route := range operations(spec()) {
+		method, path, _ := strings.Cut(route, " ")
+		if path == "/healthz" || path == "/readyz" {
+			continue
+		}
+		kind := "write"
+		if method == http.MethodGet || slices.Contains(readsWithPost, route) {
+			kind = "read"
+		}
+
+		w.got = nil
+		f.api.ServeHTTP(httptest.NewRecorder(), f.request(method, strings.Replace(path, "{id}", "1", 1), "", ""))
+		require.Len(t, w.got, 1, route)
+		require.Contains(t, w.got[0], kind+": "+route+" ")
+	}
 }
 
 func TestAPI_RequestIDs(t *testing.T) {

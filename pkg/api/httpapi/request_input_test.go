@@ -121,8 +121,8 @@ type edited struct {
 	impossible int
 }
 
-func (*edited) Request(string, int, time.Duration) {}
-func (s *edited) ImpossibleCount()                 { s.impossible++ }
+func (*edited) Request(string, string, int, time.Duration) {}
+func (s *edited) ImpossibleCount()                         { s.impossible++ }
 
 func (s *edited) Counts(ctx context.Context, c likes.Counter, items []likes.Item, seen []likes.Version) []likes.Count {
 	counts := s.Service.Counts(ctx, c, items, seen)

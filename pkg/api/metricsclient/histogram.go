@@ -3,7 +3,6 @@ package metricsclient
 import (
 	"math"
 	"slices"
-	"strings"
 
 	dto "github.com/prometheus/client_model/go"
 )
@@ -121,12 +120,6 @@ func (h histogram) quantile(q float64) float64 {
 		lower, below = upper, h.buckets[upper]
 	}
 	return lower
-}
-
-// isRead reports whether a route is read-only. Some reads use POST, because their items do not fit in a URL.
-func isRead(route string) bool {
-	method, path, _ := strings.Cut(route, " ")
-	return method == "GET" || path == "/v1/counts" || path == "/v1/has_liked"
 }
 
 // plus adds a histogram with the same buckets.

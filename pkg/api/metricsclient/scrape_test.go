@@ -53,20 +53,22 @@ func TestViewBetweenTwoReadings(t *testing.T) {
 	m := newMetrics(7)
 	at.Store(m)
 	c := server(t, &at)
-	m.Request("POST /v1/like", 200, time.Second) // before the first reading: not in the view
+	m.Request("write", "POST /v1/like", 200, time.Second) // before the first reading: not in the view
 	m.Flushed("write", 500, time.Second, nil)
 	old := read(t, c)
 
 	for range 98 {
-		m.Request("POST /v1/like", 200, 1500*time.Microsecond)
+		m.Request("write", "POST /v1/like", 200, 1500*time.Microsecond)
 	}
-	m.Request("DELETE /v1/like", 503, 40*time.Millisecond)
-	m.Request("POST /v1/likes:batch", 400, 40*time.Millisecond)
-	m.Request("GET /v1/count", 200, 700*time.Microsecond)
-	m.Request("POST /v1/has_liked", 200, 700*time.Microsecond)
+	m.Request("write", "DELETE /v1/like", 503, 40*time.Millisecond)
+	m.Request("write", "POST /v1/likes:batch", 400, 40*time.Millisecond)
+	m.Request("read", "GET /v1/count", 200, 700*time.Microsecond)
+	m.Request("read", "POST /v1/has_liked", 200, 700*time.Microsecond)
 	m.Flushed("write", 60, 4*time.Millisecond, nil)
 	answer(m, 60, likes.Likes, likes.Set, nil)
 	answer(m, 2, likes.Likes, likes.Set, likes.ErasedError(1))
+	answer(m, 20, likes.Likes, likes.Clear, nil)
+	m.Answered([]likes.Mutation{{Op: likes.Clear, Edge: likes.Edge{Counter: likes.Likes}}}, []likes.Result{{Outcome: likes.Unchanged}})
 	m.Flushed("write", 20, 4*time.Millisecond, likes.Errorf(likes.ErrUncertain, "lost"))
 	m.Flushed("replay", 100, 4*time.Millisecond, nil)
 	now := read(t, c)
@@ -74,6 +76,7 @@ func TestViewBetweenTwoReadings(t *testing.T) {
 
 	v := Between(old, now)
 	require.InDelta(t, 30, v.Likes, 0.001, "failed likes are not counted")
+	require.InDelta(t, 10, v.Unlikes, 0.001, "nor are unlikes that change nothing")
 	require.InDelta(t, 50, v.Replays, 0.001)
 	require.InDelta(t, 50, v.Writes, 0.001)
 	require.InDelta(t, 1, v.Reads, 0.001)
@@ -157,13 +160,13 @@ func TestAServerThatWasStartedAnewHasNoNegativeRates(t *testing.T) {
 	at.Store(m)
 	c := server(t, &at)
 	for range 100 {
-		m.Request("POST /v1/like", 200, time.Millisecond)
+		m.Request("write", "POST /v1/like", 200, time.Millisecond)
 		m.Flushed("write", 10, time.Millisecond, likes.Errorf(likes.ErrUnavailable, "away"))
 	}
 	old := read(t, c)
 	m = newMetrics(0)
 	at.Store(m)
-	m.Request("POST /v1/like", 200, time.Millisecond)
+	m.Request("write", "POST /v1/like", 200, time.Millisecond)
 	m.Flushed("write", 10, time.Millisecond, likes.Errorf(likes.ErrUnavailable, "away"))
 	now := read(t, c)
 	now.at = old.at.Add(time.Second)

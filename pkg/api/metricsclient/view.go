@@ -38,9 +38,10 @@ type Latency struct {
 type View struct {
 	At      time.Time `json:"at"`
 	Seconds float64   `json:"seconds"`
-	// Likes is the rate of edge operations that were committed or, from tier 3 on, acknowledged. Replays is the rate of
-	// imported operations.
+	// Likes is the rate of likes and other reactions that were acknowledged. Unlikes is the rate at which they were taken back,
+	// without requests that are known to have changed nothing. Replays is the rate of imported operations.
 	Likes   float64 `json:"likes_per_s"`
+	Unlikes float64 `json:"unlikes_per_s"`
 	Replays float64 `json:"replays_per_s"`
 	// Writes and Reads are the rates of API requests, including failed ones.
 	Writes       float64 `json:"writes_per_s"`
@@ -81,16 +82,15 @@ func Between(old, now *Reading) View {
 	}
 	rate := func(n float64) float64 { return round(n / period) }
 
-	writes := delta(requests, func(l labels) bool { return !isRead(l["route"]) })
-	reads := delta(requests, func(l labels) bool { return isRead(l["route"]) })
+	writes := delta(requests, func(l labels) bool { return l["kind"] == "write" })
+	reads := delta(requests, func(l labels) bool { return l["kind"] == "read" })
 	v.Writes, v.WriteLatency = rate(writes.count), latency(writes)
 	v.Reads, v.ReadLatency = rate(reads.count), latency(reads)
 	v.Errors = rate(delta(requests, func(l labels) bool { return strings.HasPrefix(l["status"], "5") }).count)
 	v.Refused = rate(delta(requests, func(l labels) bool { return strings.HasPrefix(l["status"], "4") }).count)
 
-	v.Likes = rate(now.increase(old, outcomes, func(l labels) bool {
-		return l["operation"] != "view" && l["operation"] != "share" && l["outcome"] != "refused"
-	}))
+	v.Likes = rate(now.increase(old, outcomes, isLike))
+	v.Unlikes = rate(now.increase(old, outcomes, isUnlike))
 	v.Replays = rate(delta(operations, func(l labels) bool { return l["kind"] == "replay" }).sum)
 
 	all := func(labels) bool { return true }
@@ -115,6 +115,15 @@ func Between(old, now *Reading) View {
 	v.LagSeconds = now.total(behindFor, all)
 	v.Told = now.total(heartbeatAge, all)
 	return v
+}
+
+func isLike(l labels) bool {
+	return (l["operation"] == "like" || l["operation"] == "save") && l["outcome"] != "refused"
+}
+
+// isUnlike omits the unlikes that change nothing, because every vote brings one for each other counter of its group.
+func isUnlike(l labels) bool {
+	return (l["operation"] == "unlike" || l["operation"] == "unsave") && (l["outcome"] == "changed" || l["outcome"] == "accepted")
 }
 
 func latency(h histogram) Latency {

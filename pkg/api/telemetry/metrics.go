@@ -44,8 +44,8 @@ func New() *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(),
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "likectl_http_request_duration_seconds", Help: "Response time, by route and status.", Buckets: latencyBuckets,
-		}, []string{"route", "status"}),
+			Name: "likectl_http_request_duration_seconds", Help: "Response time, by kind (read, write or other), route and status.", Buckets: latencyBuckets,
+		}, []string{"kind", "route", "status"}),
 		flushes: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "likectl_commit_duration_seconds", Help: "Duration of one durable transaction.", Buckets: latencyBuckets,
 		}, []string{"kind"}),
@@ -86,8 +86,8 @@ func New() *Metrics {
 }
 
 // Request records a completed HTTP request. The route must be a route pattern, not the actual path.
-func (m *Metrics) Request(route string, status int, took time.Duration) {
-	m.requests.WithLabelValues(route, strconv.Itoa(status)).Observe(took.Seconds())
+func (m *Metrics) Request(kind, route string, status int, took time.Duration) {
+	m.requests.WithLabelValues(kind, route, strconv.Itoa(status)).Observe(took.Seconds())
 }
 
 // Flushed records a transaction of n mutations. The kind is a label such as "write", "replay" or "add". For a

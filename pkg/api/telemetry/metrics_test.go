@@ -17,7 +17,7 @@ import (
 
 func TestScrapeShowsWhatHappened(t *testing.T) {
 	m := telemetry.New()
-	m.Request("POST /v1/like", 200, 49*time.Millisecond)
+	m.Request("write", "POST /v1/like", 200, 49*time.Millisecond)
 	m.Flushed("write", 64, time.Millisecond, nil)
 	m.Flushed("write", 1, time.Second, likes.Errorf(likes.ErrUncertain, "lost the connection"))
 	m.Forgot(12, time.Second, nil)
@@ -39,8 +39,8 @@ func TestScrapeShowsWhatHappened(t *testing.T) {
 	m.Handler().ServeHTTP(rec, httptest.NewRequest("GET", "/metrics", nil))
 	text := rec.Body.String()
 	for _, line := range []string{
-		`likectl_http_request_duration_seconds_bucket{route="POST /v1/like",status="200",le="0.05"} 1`,
-		`likectl_http_request_duration_seconds_bucket{route="POST /v1/like",status="200",le="0.03"} 0`,
+		`likectl_http_request_duration_seconds_bucket{kind="write",route="POST /v1/like",status="200",le="0.05"} 1`,
+		`likectl_http_request_duration_seconds_bucket{kind="write",route="POST /v1/like",status="200",le="0.03"} 0`,
 		`likectl_commit_operations_bucket{kind="write",le="64"} 1`,
 		`likectl_commit_failures_total{kind="write",reason="uncertain"} 1`,
 		`likectl_commit_failures_total{kind="replay",reason="unavailable"} 0`,

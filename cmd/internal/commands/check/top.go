@@ -44,8 +44,8 @@ func newTopCmd(run func(context.Context, io.Writer, topOptions) error) *cobra.Co
 		Long: `Show live metrics of a running server. On a terminal the view is redrawn; otherwise one
 line is printed per interval.
 
-  LIKES/S     likes, unlikes, saves and unsaves committed (from tier 3 on, appended to the log);
-              REPLAYS/S counts imported ones
+  LIKES/S     likes, saves and other reactions that were acknowledged;
+              UNLIKES/S counts those taken back, and REPLAYS/S imported ones
   WRITES/S    write requests, with their P50 and P99 latency
   READS/S     read requests, with their P50 and P99 latency
   ERR/S       5xx responses; REFUSED/S counts 4xx responses
@@ -141,7 +141,7 @@ const (
 	// redraw is the escape sequence that moves the cursor to the upper left corner and clears the screen (CUP and ED
 	// in ECMA-48).
 	redraw = "\x1b[H\x1b[J"
-	topRow = "%-8s %9s %9s %9s %8s %8s %9s %8s %8s %7s %9s %9s %7s %8s %8s %6s %4s  %s\n"
+	topRow = "%-8s %9s %9s %9s %9s %8s %8s %9s %8s %8s %7s %9s %9s %7s %8s %8s %6s %4s  %s\n"
 )
 
 // hot reports whether the output includes hot items. They are omitted from the table that has one line per interval.
@@ -164,14 +164,14 @@ func (p *topPrinter) view(v topView) error {
 
 func (p *topPrinter) line(v metricsclient.View) error {
 	if p.n%headerEvery == 0 {
-		_, err := fmt.Fprintf(p.w, topRow, "TIME", "LIKES/S", "REPLAYS/S", "WRITES/S", "P50 ms", "P99 ms", "READS/S", "P50 ms", "P99 ms",
+		_, err := fmt.Fprintf(p.w, topRow, "TIME", "LIKES/S", "UNLIKES/S", "REPLAYS/S", "WRITES/S", "P50 ms", "P99 ms", "READS/S", "P50 ms", "P99 ms",
 			"ERR/S", "REFUSED/S", "COMMITS/S", "BATCH", "QUEUED", "SPOOLED", "LAG", "MODE", "AWAY")
 		if err != nil {
 			return err
 		}
 	}
 	p.n++
-	_, err := fmt.Fprintf(p.w, topRow, v.At.Format(time.TimeOnly), rate(v.Likes), rate(v.Replays),
+	_, err := fmt.Fprintf(p.w, topRow, v.At.Format(time.TimeOnly), rate(v.Likes), rate(v.Unlikes), rate(v.Replays),
 		rate(v.Writes), optional(v.WriteLatency.P50), optional(v.WriteLatency.P99),
 		rate(v.Reads), optional(v.ReadLatency.P50), optional(v.ReadLatency.P99),
 		rate(v.Errors), rate(v.Refused), rate(v.Commits), optional(v.Batch),
@@ -199,7 +199,7 @@ func topScreen(admin string, v metricsclient.View) string {
 		return fmt.Sprintf("  %-8s %10s/s   p50 %8s ms   p99 %8s ms\n", name, perSecond, optional(l.P50), optional(l.P99))
 	}
 	return fmt.Sprintf("likectl %s  %s UTC, over %.1f s; Ctrl-C to quit\n\n", admin, v.At.Format(time.TimeOnly), v.Seconds) +
-		fmt.Sprintf("  %-8s %10s/s   replays %s/s\n", "likes", rate(v.Likes), rate(v.Replays)) +
+		fmt.Sprintf("  %-8s %10s/s   unlikes %s/s, replays %s/s\n", "likes", rate(v.Likes), rate(v.Unlikes), rate(v.Replays)) +
 		line("writes", rate(v.Writes), v.WriteLatency) +
 		line("reads", rate(v.Reads), v.ReadLatency) +
 		line("commits", rate(v.Commits), v.CommitLatency) +

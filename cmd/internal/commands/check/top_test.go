@@ -43,7 +43,7 @@ func serveMetrics(t *testing.T) *httptest.Server {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m.Handler().ServeHTTP(w, r)
 		for range 10 { // between this answer and the next
-			m.Request("POST /v1/like", 200, time.Millisecond)
+			m.Request("write", "POST /v1/like", 200, time.Millisecond)
 		}
 	}))
 	t.Cleanup(s.Close)
@@ -77,7 +77,7 @@ func TestATerminalIsRedrawnAndAPipeGetsLines(t *testing.T) {
 	require.Regexp(t, ` 7 +5 +0 +2 +\S+$`, lines[1])
 	require.True(t, strings.HasSuffix(lines[1], " 2  primary,redis"), lines[1])
 	for _, line := range lines {
-		require.Len(t, strings.Fields(strings.ReplaceAll(line, " ms", "")), 18)
+		require.Len(t, strings.Fields(strings.ReplaceAll(line, " ms", "")), 19)
 		require.NotContains(t, line, "\x1b")
 	}
 	require.Equal(t, 2, strings.Count(watch(t, 2, topOptions{Target: service.Target{Admin: s.URL}, Terminal: true, Output: cli.JSON}), `"queued":7`))

@@ -108,7 +108,7 @@ func printAdvice(w io.Writer, output cli.Output, a *capacity.Advice, s *metricsc
 		}{a, s.View})
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "Tier %d. Over %.1f s this instance took %.0f likes/s and %.0f reads/s.\n\n", a.Tier, s.Seconds, s.Likes, s.Reads)
+	fmt.Fprintf(&b, "Tier %d. Over %.1f s this instance took %.0f likes/s and %.0f reads/s.\n\n", a.Tier, s.Seconds, s.Likes+s.Unlikes, s.Reads)
 	rows := [][]string{{"TRIGGER", "NOW", "LIMIT", "REACHED"}}
 	for _, t := range a.Triggers {
 		figure := func(v float64) string {
