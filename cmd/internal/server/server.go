@@ -122,7 +122,7 @@ func adminIndex(w http.ResponseWriter, _ *http.Request) {
 /admin/v1/reconcile    reconcile,
 /admin/v1/walk         export,
 /admin/v1/backup       backup,
-/admin/v1/hot          the items that are liked most often
+/admin/v1/hot          the busiest and the most liked items
 /admin/v1/erasures/    erase, purge and merge-users,
 /admin/v1/migrate      migrate,
 /admin/v1/spool/       spool discard

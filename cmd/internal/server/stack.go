@@ -209,6 +209,7 @@ func (s *stack) adminHandler() http.Handler {
 		Auditor:     s.Assembly.Tier.Auditor,
 		Walker:      s.Assembly.Tier.Walker,
 		Hot:         s.hot,
+		Ranking:     s.Assembly.Moderator(),
 		Shards:      s.Assembly.Tier.Shards,
 		Erasures:    s.erasures,
 		Types:       s.cfg.Items.Types,

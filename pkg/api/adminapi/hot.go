@@ -6,14 +6,26 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/jobs/moderation"
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/hot"
+	"likectl/pkg/store"
 )
 
 // MaxHot is the maximum number of hot items that one request can return.
 const MaxHot = 100
+
+// countsTimeout limits the wait for counts. The hot items are known without a database, and matter most while that is slow.
+const countsTimeout = 500 * time.Millisecond
+
+// Ranking is implemented by [moderation.Stores].
+type Ranking interface {
+	Count(context.Context, store.Key) (int64, error)
+	MostLiked(ctx context.Context, n int) ([]moderation.Ranked, error)
+}
 
 // HotItem is a frequently written counter, in its display form.
 type HotItem struct {
@@ -24,11 +36,15 @@ type HotItem struct {
 	// largest amount by which it may be too high.
 	PerSecond float64 `json:"per_second"`
 	Error     float64 `json:"error"`
+	// Count is nil if it cannot be read.
+	Count *int64 `json:"count"`
 }
 
 type hotAnswer struct {
 	WindowSeconds int       `json:"window_seconds"`
 	Items         []HotItem `json:"items"`
+	// MostLiked is nil without the top lists, and if they cannot be read.
+	MostLiked []moderation.Ranked `json:"most_liked"`
 }
 
 // hot responds with the counters that are written most often. It includes hidden items, since the client is an administrator.
@@ -46,7 +62,8 @@ func (h *Handler) hot(w http.ResponseWriter, r *http.Request) {
 		names[likes.ItemType(number)] = name
 	}
 	answer := hotAnswer{WindowSeconds: int(hot.Minute.Seconds()), Items: []HotItem{}}
-	for _, rate := range h.config.Hot.Top(n, hot.Minute) {
+	rates := h.config.Hot.Top(n, hot.Minute)
+	for _, rate := range rates {
 		name, ok := names[rate.Item.Type]
 		if !ok {
 			name = strconv.Itoa(int(rate.Item.Type))
@@ -56,7 +73,26 @@ func (h *Handler) hot(w http.ResponseWriter, r *http.Request) {
 			PerSecond: rate.PerSecond, Error: rate.Error,
 		})
 	}
+
+	if h.config.Ranking != nil {
+		answer.addCounts(r.Context(), h.config.Ranking, rates, n)
+	}
 	h.answer(w, http.StatusOK, "application/json", answer)
+}
+
+// addCounts adds the counts of the hot items and the n most liked items, as far as they can be read.
+func (a *hotAnswer) addCounts(ctx context.Context, ranking Ranking, rates []hot.Rate, n int) {
+	ctx, cancel := context.WithTimeout(ctx, countsTimeout)
+	defer cancel()
+
+	for i, rate := range rates {
+		count, err := ranking.Count(ctx, rate.Key)
+		if err != nil {
+			return
+		}
+		a.Items[i].Count = &count
+	}
+	a.MostLiked, _ = ranking.MostLiked(ctx, n)
 }
 
 // Hot returns the n counters that are written most often. n must be between 1 and MaxHot.

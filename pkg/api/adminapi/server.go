@@ -29,6 +29,8 @@ type Config struct {
 	Auditor store.Auditor
 	Walker  store.Walker
 	Hot     hot.Rates
+	// Ranking, if not nil, adds counts to the list of hot items.
+	Ranking Ranking
 	// Shards is nil if the tier does not shard hot counters.
 	Shards hot.Shards
 	// Transfer is nil if only edges can be imported and exported.

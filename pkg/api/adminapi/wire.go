@@ -18,7 +18,7 @@
 //	POST /admin/v1/item        look up an item
 //	POST /admin/v1/user        look up a user
 //	POST /admin/v1/retract     take back a page of a user's reactions
-//	GET  /admin/v1/hot         the items that are written most often; n=1 to 100
+//	GET  /admin/v1/hot         the busiest and the most liked items; n=1 to 100
 //	POST /admin/v1/spool/discard  remove rejected operations from the spool
 //	POST /admin/v1/erasures/…  begin, step, record, unfinished, remains, receipt and
 //	                           verify: see [likectl/pkg/jobs/erase.Registry]

@@ -33,7 +33,8 @@ type Stores struct {
 	Erasure func(context.Context, likes.UserID) (store.Erasure, bool, error)
 	Merged  func(context.Context, []likes.Item) (map[likes.Item][]likes.Item, error)
 	Topic   func(context.Context, likes.Item) (string, error)
-	// History is nil without the top lists.
+	// Top and History are nil without the top lists.
+	Top     func(context.Context, toplists.Query) (toplists.List, error)
 	History func(ctx context.Context, key store.Key, days int) ([]toplists.DayCount, error)
 }
 

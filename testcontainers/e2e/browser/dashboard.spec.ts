@@ -2,7 +2,8 @@ import { execFileSync, spawn } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, type Page } from "@playwright/test";
-import { test as base, freeAddress, image, likectl, type Server } from "./server";
+import { Likes } from "likectl/server";
+import { test as base, freeAddress, image, likectl, type Server, site } from "./server";
 
 const file = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: "utf8" }).trim();
@@ -53,6 +54,8 @@ const test = base.extend<Fixtures>({
 
 test.use({ viewport: { width: 1440, height: 820 } });
 
+const grafanaPanels = (): { title: string; targets: { expr: string }[] }[] =>
+  JSON.parse(readFileSync(file("../../../configs/grafana/likectl.json"), "utf8")).panels;
 const online = (server: Server) => ["--admin", server.admin, "--data", server.data];
 const card = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
 const adminToken = (server: Server) => likectl("token", "--scope", "admin", "--data", server.data);
@@ -77,9 +80,15 @@ async function bench(server: Server, workload: string, rate: number): Promise<nu
   return sent;
 }
 
-/** Waits until the area under a panel's plot is within 1 % of a number. */
+/** Returns the areas under a panel's lines. */
+async function totals(page: Page, panel: string): Promise<number[]> {
+  const text = await card(page, panel).getByText("total").innerText();
+  return text.split(", ").map((part) => Number(part.replace(/\D/g, "")));
+}
+
+/** Waits until a panel's totals add up to a number, within 1 %. */
 async function expectTotal(page: Page, panel: string, sent: number): Promise<void> {
-  const shown = async () => Number((await card(page, panel).getByText("total").innerText()).replace(/\D/g, ""));
+  const shown = async () => (await totals(page, panel)).reduce((sum, n) => sum + n);
   await expect.poll(async () => Math.abs((await shown()) - sent)).toBeLessThanOrEqual(1 + sent / 100);
 }
 
@@ -95,9 +104,9 @@ test("the figures are those of the bench, also with Redis killed", async ({ page
   await expect(page.locator("body")).not.toContainText("substitute"); // this Redis is real
 
   const [likes, reads] = await Promise.all([bench(server, "write", 300), bench(server, "counts", 100)]);
-  await expect(card(page, "Top 10 items")).toContainText("only to administrators");
+  await expect(card(page, "Busiest items")).toContainText("only to administrators");
   await page.getByLabel("Admin token").fill(await adminToken(server));
-  await expect(card(page, "Top 10 items")).toContainText(/post:\d+/);
+  await expect(card(page, "Busiest items")).toContainText(/post:\d+/);
   await expectTotal(page, "Likes", likes);
   await expectTotal(page, "Reads", reads + 2); // each bench also reads /openapi.json
   await page.screenshot({ path: info.outputPath("healthy.png") });
@@ -114,6 +123,131 @@ test("the figures are those of the bench, also with Redis killed", async ({ page
   server.process.kill("SIGKILL");
   await expect(page.getByRole("status")).toContainText("The server does not respond");
   expect(faults).toEqual([]);
+});
+
+/** Likes a post as each of the users from 1 to n. */
+async function likeOften(server: Server, id: string, n: number): Promise<void> {
+  const likes = new Likes({ url: server.url, secret: readFileSync(`${server.data}/secret`) });
+  await likes.setLikes(Array.from({ length: n }, (_, i) => ({ user: `${1 + i}`, item: { type: "post", id } })));
+}
+
+test("the button's reads, likes and unlikes are in the figures", async ({ page, serve, prometheus }) => {
+  const server = await serve(["--demo"], { LIKECTL_HTTP_CORS_ORIGINS: "*" });
+  const query = await prometheus(server);
+  const token = await likectl("token", "--user", "7", "--data", server.data);
+  const html = `<script src="${server.url}/like-button.js" data-token="${token}"></script>
+    <like-button item-type="post" item-id="1"></like-button>
+    <like-button item-type="post" item-id="1" counter="demo-up" label="Up"></like-button>`;
+
+  const visitor = await page.context().newPage();
+  const sent: string[] = [];
+  visitor.on("response", (r) => r.url().startsWith(server.url) && sent.push(new URL(r.url()).pathname));
+  visitor.on("websocket", (socket) => sent.push(socket.url()));
+  await visitor.goto(await site(() => html));
+  for (const name of ["Like", "Like", "Like", "Like", "Like", "Up"]) {
+    await Promise.all([visitor.waitForResponse(/v1\/like/), visitor.getByRole("button", { name }).click()]);
+  }
+  await visitor.close();
+  const reads = sent.filter((path) => path !== "/v1/like").length;
+  expect(sent).toContain("/v1/reactions");
+
+  await page.goto(`${server.admin}/dashboard`);
+  await expect.poll(() => totals(page, "Likes")).toEqual([4, 2]);
+  await expect.poll(() => totals(page, "Reads")).toEqual([reads]);
+
+  // The selectors of Grafana and the alerts choose the same requests.
+  const selectors = (text: string) => text.match(/likectl_\w+(_count|_total)\{[^}]*\}/g) ?? [];
+  const sum = async (selector = "") => (await query(`sum(${selector.replace(/\$job|\$instance/g, ".+")})`))[0];
+  const inPanel = (name: string) =>
+    grafanaPanels().flatMap(({ title, targets }) => (title === name ? targets.flatMap((t) => selectors(t.expr)) : []));
+  const rules = readFileSync(file("../../../configs/alerts/likectl.rules.yml"), "utf8");
+  const inAlert = (name: string) => selectors(rules.slice(rules.indexOf(`alert: ${name}`)))[0];
+  const chosen = [...inPanel("Likes"), ...inPanel("Reads"), inAlert("HighReadLatency"), inAlert("HighWriteLatency")];
+  await expect(async () => expect(await Promise.all(chosen.map(sum))).toEqual([4, 2, reads, reads, 6])).toPass();
+});
+
+test("the lists of items can be used by keyboard under traffic", async ({ page, serve }, info) => {
+  const server = await serve([], { LIKECTL_TOP_ENABLED: "true" });
+  await likeOften(server, "1", 30);
+  await likeOften(server, "2", 20);
+  await page.goto(`${server.admin}/dashboard#token=${await adminToken(server)}`);
+  const [busiest, mostLiked] = [card(page, "Busiest items"), card(page, "Most liked items")];
+  await expect(mostLiked.locator("td")).toHaveText(["post:1", "30", "post:2", "20"]);
+
+  await page.getByRole("button", { name: "Look up" }).focus();
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Tab");
+  const second = busiest.getByRole("row", { name: "post:2" });
+  await expect(second.getByRole("link")).toBeFocused();
+
+  await likeOften(server, "3", 500);
+  await likeOften(server, "2", 100);
+  await expect(mostLiked.getByRole("link")).toHaveText(["post:3", "post:2", "post:1"]);
+  await expect(second.getByRole("cell").nth(1)).toHaveText("100");
+  await expect(second.getByRole("link")).toBeFocused();
+
+  await page.keyboard.press("Enter");
+  await expect(card(page, "Look-up")).toBeFocused();
+  await expect(busiest.getByRole("link").first()).toHaveText("post:3");
+  await expect(card(page, "Counts").getByRole("row", { name: "likes 100" })).toBeVisible();
+  await page.keyboard.press("Tab");
+  await likeOften(server, "2", 101);
+  await expect(card(page, "Counts").getByRole("row", { name: "likes 101" })).toBeVisible();
+  await expect(page.getByRole("link", { name: "Close" })).toBeFocused();
+  await page.screenshot({ path: info.outputPath("lists.png"), fullPage: true });
+
+  for (const colorScheme of ["light", "dark"] as const) {
+    await page.emulateMedia({ colorScheme });
+    expect(await page.evaluate(faintTexts), colorScheme).toEqual([]);
+  }
+});
+
+/** Runs in the page, and returns its texts that have a contrast below 4.5 to 1. */
+function faintTexts(): string[] {
+  const canvas = new OffscreenCanvas(1, 1).getContext("2d") as OffscreenCanvasRenderingContext2D;
+  const luminance = (color: string) => {
+    canvas.fillStyle = color;
+    canvas.fillRect(0, 0, 1, 1);
+    const [r = 0, g = 0, b = 0] = [...canvas.getImageData(0, 0, 1, 1).data].map(
+      (c) => ((c / 255 + 0.055) / 1.055) ** 2.4,
+    );
+    return 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
+  };
+  const background = (e: Element): string => {
+    const color = getComputedStyle(e).backgroundColor;
+    return color === "rgba(0, 0, 0, 0)" && e.parentElement ? background(e.parentElement) : color;
+  };
+  const hasText = (e: Element) => [...e.childNodes].some((node) => node instanceof Text && node.data.trim());
+  const isFaint = (e: Element) => {
+    const pair = [luminance(getComputedStyle(e).color), luminance(background(e))];
+    return Math.max(...pair) / Math.min(...pair) < 4.5;
+  };
+  const texts = [...document.body.querySelectorAll("*")].filter((e) => e.checkVisibility() && hasText(e));
+  return texts.filter(isFaint).map((e) => e.textContent);
+}
+
+test("a look-up keeps its own time through an outage, and recovers", async ({ page, serve }) => {
+  const server = await serve();
+  await likeOften(server, "1", 3);
+  const found = card(page, "Look-up");
+  await page.goto(`${server.admin}/dashboard`);
+  await page.getByLabel("Id to look up").fill("  post:1 ");
+  await page.keyboard.press("Enter");
+  await expect(found).toContainText(`likectl token --scope admin --data '${server.data}'`);
+  await found.getByLabel("Token for the look-up").fill(await adminToken(server));
+  await expect(found.getByRole("row", { name: "likes 3" })).toBeVisible();
+
+  const restart = await server.kill();
+  await expect(found).toContainText("Not available");
+  await expect(card(page, "Counts")).not.toHaveCSS("opacity", "1");
+  const time = await found.getByText("As of").innerText();
+  await page.waitForEvent("requestfailed", (request) => request.url().endsWith("/item"));
+  await expect(found.getByText("As of")).toHaveText(time);
+
+  await restart();
+  await likeOften(server, "1", 4);
+  await expect(found.getByRole("row", { name: "likes 4" })).toBeVisible();
+  await expect(card(page, "Counts")).toHaveCSS("opacity", "1");
 });
 
 test("the look-up finds an item and a user, and shows their ids as text", async ({ page, serve }, info) => {
@@ -200,7 +334,7 @@ test("a migration is shown, and adds the new tier's tiles", async ({ page, serve
   await likectl("migrate", "start", "--to", "2", "--execute", ...online(server));
   await page.goto(`${server.admin}/dashboard#token=expired`);
   await expect(card(page, "Migration")).toContainText(/prepared.*Tier 1 → 2/);
-  await expect(card(page, "Top 10 items")).toContainText("The token was refused");
+  await expect(card(page, "Busiest items")).toContainText("The token was refused");
   expect(page.url()).toBe(`${server.admin}/dashboard`);
 
   await expect(card(page, "Likes")).toBeVisible();
@@ -240,20 +374,20 @@ test("tier 5 shows regions and shards, and answers Grafana's queries", async ({ 
   await likectl("hot", "promote", "post:7", ...online(server));
   await page.goto(`${server.admin}/dashboard#token=${await adminToken(server)}`);
   await expect(card(page, "Regions").getByRole("row", { name: "eu-west" })).toContainText(/\d s/);
-  await expect(card(page, "Top 10 items").getByRole("row", { name: "post:7" })).toContainText(/16$/);
+  await expect(card(page, "Busiest items").getByRole("row", { name: "post:7" })).toContainText(/16$/);
   await expect(card(page, "Kafka lag")).toBeVisible();
   await page.screenshot({ path: info.outputPath("regions.png") });
 
-  const { panels } = JSON.parse(readFileSync(file("../../../configs/grafana/likectl.json"), "utf8"));
   // A rate needs traffic between two scrapes.
   await expect(async () => expect(await query("up")).toEqual([1])).toPass({ intervals: [250] });
   await expect(async () => {
     await Promise.all([bench(server, "write", 50), bench(server, "counts", 20)]);
-    for (const { title, targets } of panels) {
+    for (const { title, targets } of grafanaPanels()) {
       for (const { expr } of targets) {
         const values = await query(expr.replace(/\$job|\$instance/g, ".+").replaceAll("$__rate_interval", "5m"));
         expect(values.filter(Number.isFinite), `${title}: ${expr}`).not.toEqual([]);
-        if (/^(Likes|Reads|Tier|.* latency)$/.test(title)) expect(values[0], title).toBeGreaterThan(0);
+        if (/^(Likes|Reads|Tier|.* latency)$/.test(title) && !expr.includes("unlike"))
+          expect(values[0], title).toBeGreaterThan(0);
       }
     }
   }).toPass({ intervals: [100], timeout: 120_000 });

@@ -38,13 +38,15 @@ export function historyCard(
   first: string | null,
   chosen: (counter: string) => void,
 ): HTMLElement[] {
+  const counter = first && histories.has(first) ? first : ([...histories.keys()][0] ?? "");
   const choice = el("select", ...[...histories.keys()].map((name) => new Option(name, name))) as HTMLSelectElement;
   choice.ariaLabel = "Counter";
-  if (first && histories.has(first)) choice.value = first;
-  const body = el("div", ...chart(histories.get(choice.value) ?? []));
-  choice.addEventListener("change", () => {
-    body.replaceChildren(...chart(histories.get(choice.value) ?? []));
-    chosen(choice.value);
-  });
+  choice.value = counter;
+  choice.addEventListener("change", () => chosen(choice.value));
+
+  // The chart's listeners know its days. This attribute makes `fill` replace the whole chart when they change.
+  const days = histories.get(counter) ?? [];
+  const body = el("div", ...chart(days));
+  body.dataset.days = JSON.stringify(days);
   return [el("h3", "Per day (UTC)", choice), body];
 }

@@ -1,5 +1,6 @@
 import { type Day, historyCard } from "./history";
-import { byId, el, format, formatTime, fragment, link, replaceFragment, table } from "./page";
+import { byId, clock, el, fill, format, formatTime, fragment, link, replaceFragment, table } from "./page";
+import { adminToken, setAdminToken, tokenCommand } from "./token";
 
 // These types match those of pkg/jobs/moderation.
 interface Key {
@@ -40,6 +41,11 @@ interface User extends Findings {
   counters: { counter: string; given: number | null; received: number }[];
 }
 
+/** A look-up is repeated after this pause, or after ten times its duration, since it counts the stored reactions. */
+const refreshMs = 2000;
+const timeoutMs = 30_000;
+
+const found = byId("found");
 const kind = byId("kind") as HTMLSelectElement;
 const sought = byId("sought") as HTMLInputElement;
 const nameOf = (key: Key) => `${key.item_type}:${key.item_id}`;
@@ -79,6 +85,7 @@ function historyOf({ counters, no_history }: Item): HTMLElement {
     const values = fragment();
     values.set("counter", counter);
     replaceFragment(values);
+    draw();
   };
   return card("Per day (UTC)", ...historyCard(histories, fragment().get("counter"), remember));
 }
@@ -113,25 +120,56 @@ function askForToken(): HTMLElement[] {
   const input = Object.assign(document.createElement("input"), { type: "password", autocomplete: "off" });
   input.ariaLabel = input.placeholder = "Token for the look-up";
   input.addEventListener("input", () => {
-    sessionStorage.setItem("token", input.value.trim());
+    setAdminToken(input.value);
     if (/^[\w-]+\.[\w-]+\.[\w-]+$/.test(input.value.trim())) lookUp();
   });
-  const refused = sessionStorage.getItem("token") ? " The token has expired, or is not an admin token." : "";
-  const command = el("code", "likectl token --scope admin");
-  return [el("p", `Only administrators can look up ids.${refused} Paste the output of:`), command, input];
+  const refused = adminToken() ? " The token has expired, or is not an admin token." : "";
+  return [el("p", `Only administrators can look up ids.${refused} Paste the output of:`), tokenCommand(), input];
 }
 
-async function find(route: string, id: string, signal: AbortSignal): Promise<HTMLElement[]> {
+/** Builds the cards of a result. The first is its heading. */
+type Cards = () => HTMLElement[];
+
+/** The last result, the time at which it was read, and why a later read has failed. */
+let shown: { cards: Cards; read?: Date; failure?: string } = { cards: () => [] };
+
+function draw(): void {
+  const { cards, read, failure } = shown;
+  const parts = cards();
+  if (failure) parts[0]?.append(el("p.down", `Not available: ${failure}. Trying again.`));
+  if (read) parts[0]?.append(Object.assign(el("p.muted", `As of ${clock(read)}`), { ariaLive: "off" }));
+  found.classList.toggle("stale", Boolean(failure));
+  fill(found, ...parts);
+}
+
+/** Throws if the server is down or fails. */
+async function find(route: string, id: string, signal: AbortSignal): Promise<typeof shown> {
   const response = await fetch(`/admin/v1/${route}`, {
     method: "POST",
-    headers: { Authorization: `Bearer ${sessionStorage.getItem("token") ?? ""}`, "Content-Type": "application/json" },
+    headers: { Authorization: `Bearer ${adminToken()}`, "Content-Type": "application/json" },
     body: JSON.stringify({ id, limit: 20, days: 30 }),
-    signal,
+    signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
   });
-  if (response.status === 401 || response.status === 403) return [heading(id, ...askForToken())];
+  if (response.status === 401 || response.status === 403) return { cards: () => [heading(id, ...askForToken())] };
+
   const answer = await response.json();
-  if (!response.ok) return [heading(id, el("p", answer.detail))];
-  return route === "item" ? showItem(answer) : showUser(answer);
+  if (response.status >= 500) throw new Error(answer.detail);
+  if (!response.ok) return { cards: () => [heading(id, el("p", answer.detail))] };
+  return { cards: () => (route === "item" ? showItem(answer) : showUser(answer)), read: new Date() };
+}
+
+/** Keeps a result current until the signal aborts. A hidden page pauses. */
+async function follow(route: string, id: string, signal: AbortSignal): Promise<void> {
+  do {
+    const began = performance.now();
+    const next = await find(route, id, signal).catch((error: Error) => ({ ...shown, failure: error.message }));
+    if (signal.aborted) return;
+    shown = next;
+    draw();
+
+    const pause = next.failure ? refreshMs : Math.max(refreshMs, 10 * (performance.now() - began));
+    await new Promise((resolve) => setTimeout(requestAnimationFrame, pause, resolve));
+  } while (!signal.aborted);
 }
 
 const showExample = () => {
@@ -141,27 +179,27 @@ const showExample = () => {
 let running = new AbortController();
 
 /** Shows the item or user that the URL names, or closes the result. */
-async function lookUp(): Promise<void> {
+function lookUp(): void {
   running.abort();
   running = new AbortController();
-  const [{ signal }, found] = [running, byId("found")];
   const route = ["item", "user"].find((name) => fragment().get(name));
   const id = (route && fragment().get(route)) ?? "";
   sought.value = id;
   found.hidden = !route;
   if (!route) return;
+
   kind.value = route;
   showExample();
-  found.replaceChildren(heading(id, el("p.muted", "Looking…")));
+  shown = { cards: () => [heading(id, el("p.muted", "Looking…"))] };
+  draw();
   scrollTo(0, 0);
-  const failed = (error: Error) => [heading(id, el("p", `Not available: ${error.message}`))];
-  const parts = await find(route, id, signal).catch(failed);
-  if (!signal.aborted) found.replaceChildren(...parts);
+  void follow(route, id, running.signal);
 }
 
 /** Puts the search field into the URL, so that a look-up can be shared, reloaded and gone back to. */
 function search(): void {
-  const hash = sought.value ? `#${new URLSearchParams({ [kind.value]: sought.value })}` : "";
+  const id = sought.value.trim();
+  const hash = id ? `#${new URLSearchParams({ [kind.value]: id })}` : "";
   if (hash !== location.hash) history.pushState(null, "", location.pathname + hash);
   lookUp();
 }
@@ -173,6 +211,9 @@ export function startLookup(): void {
   });
   kind.addEventListener("input", showExample);
   sought.addEventListener("input", () => sought.value || search());
-  addEventListener("hashchange", lookUp);
+  addEventListener("hashchange", () => {
+    lookUp();
+    found.focus({ preventScroll: true }); // the keyboard follows a link to its result
+  });
   lookUp();
 }

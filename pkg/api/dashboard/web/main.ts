@@ -4,6 +4,7 @@ import { startLookup } from "./lookup";
 import { byId, clock, el, fill, format, get, table } from "./page";
 import { Plot } from "./plot";
 import type { Finding, Note, State } from "./state";
+import { setDataFolder } from "./token";
 
 const modes = ["", "normal", "writes delayed", "edges unavailable", "no database", "no database, no cache"];
 const plots = new Map<string, Plot>();
@@ -72,6 +73,7 @@ function showWindows({ times: [first], interval_s, judged_s }: State): void {
 function show(state: State): void {
   const about = [`Tier ${state.tier}: ${state.architecture}`, state.host, state.roles.join(", "), state.version];
   byId("instance").textContent = about.join("  ·  ");
+  setDataFolder(state.data);
   showVerdict(state);
   showWindows(state);
   showBackends(state);
@@ -105,10 +107,9 @@ function repeat(work: () => Promise<void> | undefined): void {
   Promise.resolve(work()).finally(() => setTimeout(repeat, 2000, work));
 }
 
-startLookup();
-
 // The hot items have their own loop: their shards come from a database, which may hang.
 refresh().finally(() => {
+  startLookup();
   repeat(refresh);
   repeat(() => latest && showHotItems(latest));
 });

@@ -15,13 +15,14 @@ export function el(name: string, ...children: Child[]): HTMLElement {
   return element;
 }
 
-/** Replaces only the children that differ, so that a command stays selected while it is copied. */
-export function fill(parent: Element, ...children: Node[]): void {
+/** Changes only the nodes that differ, so that the focus, a selection and a click in progress survive. */
+export function fill(parent: Node, ...children: Node[]): void {
   while (parent.childNodes.length > children.length) parent.lastChild?.remove();
   children.forEach((child, i) => {
     const old = parent.childNodes[i];
-    if (!old) parent.append(child);
-    else if (!old.isEqualNode(child)) old.replaceWith(child);
+    if (!old) parent.appendChild(child);
+    else if (old.cloneNode().isEqualNode(child.cloneNode())) fill(old, ...child.childNodes);
+    else old.replaceWith(child);
   });
 }
 

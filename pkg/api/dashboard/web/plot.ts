@@ -49,14 +49,15 @@ export class Plot {
   }
 
   private describe(): void {
-    const { series, unit, limit, total } = this.panel;
+    const { series, unit, limit } = this.panel;
+    const totals = series.flatMap(({ total, label }) => (total == null ? [] : `${format(total)} ${label}`.trim()));
     const pointed = this.chart.cursor.idx;
     const figures = series.map(({ label, values }, i) =>
       el(`span.line${i}`, el("b", format(values.at(pointed ?? -1))), ` ${unit} ${label}`),
     );
     fill(this.figure, ...figures);
     if (pointed != null) this.note.textContent = clock(new Date(1000 * (this.chart.data[0][pointed] ?? 0)));
-    else if (total != null) this.note.textContent = `total ${format(total)}`;
+    else if (totals.length > 0) this.note.textContent = `total ${totals.join(", ")}`;
     else this.note.textContent = limit ? `alert at ${format(limit)} ${unit}` : "";
   }
 

@@ -45,6 +45,5 @@ export interface Panel {
   unit: string;
   limit: number;
   from_tier: number;
-  series: { label: string; values: (number | null)[] }[];
-  total: number | null;
+  series: { label: string; values: (number | null)[]; total: number | null }[];
 }

@@ -1,0 +1,24 @@
+import { el, fragment, replaceFragment } from "./page";
+
+// The token lasts as long as the tab, and stays out of the browser's history.
+export const adminToken = () => sessionStorage.getItem("token") ?? "";
+export const setAdminToken = (token: string) => sessionStorage.setItem("token", token.trim());
+
+function takeLinkedToken(): void {
+  const linked = fragment();
+  if (!linked.has("token")) return;
+  setAdminToken(linked.get("token") ?? "");
+  linked.delete("token");
+  replaceFragment(linked);
+}
+takeLinkedToken();
+addEventListener("hashchange", takeLinkedToken);
+
+let dataFolder = "DIR";
+
+export function setDataFolder(quoted: string): void {
+  dataFolder = quoted;
+}
+
+/** The command that prints a token for this server. */
+export const tokenCommand = () => el("code", `likectl token --scope admin --data ${dataFolder}`);
