@@ -124,7 +124,8 @@ export class ItemElement extends Base {
         this.#reported.set(error, this.dispatchEvent(event));
     }
     get #error() {
-        return this.mistake ?? this.entry?.failure(this.counterName);
+        const unread = this.entry?.state === "loading" ? page?.readError : undefined;
+        return this.mistake ?? this.entry?.failure(this.counterName) ?? unread;
     }
     #attach = () => {
         this.#detach();

@@ -47,6 +47,8 @@ export declare class Entry {
     /** The counters that make up a score, with their weights. It is empty if the name is not that of a score. */
     weights(score: string): [string, number][];
     failure(counter: string): LikeError | undefined;
+    /** Whether a click on a counter has long been waiting for the server. */
+    isPending(counter: string): boolean;
     /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
     loaded(counts: Counts, mine: string[] | "unknown" | undefined, locked?: boolean): void;
     /** Takes live counts, or undefined when the stream is lost. */

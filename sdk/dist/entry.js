@@ -5,6 +5,8 @@ import { asError, backoff, LikeError } from "./protocol.js";
 /** How long live counts may lack a write without saying so: the longest lag that a tier allows, and two messages. */
 const lag = 4000;
 const attempts = 3;
+/** How long a click shows as saved before the server has confirmed it. */
+const optimism = 3000;
 /** Lays live counts over older ones. They may lack a counter that was only just added to the page. */
 function merge(older, live) {
     return live && (live.hidden || older.hidden) ? { ...live } : { ...older, ...live };
@@ -44,8 +46,10 @@ export class Entry {
     /** The requests of the last flush, and their token until the next click. */
     #flushed;
     #flushToken;
-    /** The last click, if it failed and its message is still true. */
-    #failure;
+    /** Set while the server is slow to confirm the clicks. */
+    #overdue = false;
+    /** The clicks that failed and whose messages are still true, by counter. */
+    #failures = new Map();
     constructor(item, host) {
         this.item = item;
         this.host = host;
@@ -90,17 +94,21 @@ export class Entry {
         return Object.entries(this.host.weights).filter(([counter]) => this.host.groups[counter] === score);
     }
     failure(counter) {
-        return this.#failure?.counter === counter ? this.#failure.error : undefined;
+        return this.#failures.get(counter)?.error;
+    }
+    /** Whether a click on a counter has long been waiting for the server. */
+    isPending(counter) {
+        return this.#overdue && this.#open().some((click) => click.counter === counter);
     }
     /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
     loaded(counts, mine, locked = false) {
         this.locked = locked;
         this.#counts = merge(counts, this.#held ? undefined : this.#live);
         this.#mine.read(mine ?? []);
-        if (mine && this.#failure) {
-            const { counter, on, error } = this.#failure;
-            if (this.#mine.get(counter) === on || error.status === 401 || error.status === 404)
-                this.#failure = undefined;
+        for (const [counter, { on, error }] of mine ? this.#failures : []) {
+            const resolved = this.#mine.get(counter) === on || error.status === 401 || error.status === 404;
+            if (resolved)
+                this.#failures.delete(counter);
         }
         this.state = "ready";
         this.render();
@@ -135,7 +143,8 @@ export class Entry {
         }
         this.host.clicked(this, decided, now);
         this.#flushToken = undefined;
-        this.#failure = undefined;
+        for (const name of decided)
+            this.#failures.delete(name);
         this.render();
         if (!this.#sending)
             void this.#send();
@@ -196,13 +205,19 @@ export class Entry {
             if (!next)
                 break;
             this.#current = { ...next, stop: new AbortController() };
+            const timer = setTimeout(this.#showOverdue, optimism);
             try {
                 await this.#write(this.#current);
             }
             catch (cause) {
-                this.#fail(next, asError(cause));
+                const error = asError(cause);
+                for (const click of this.#open())
+                    this.#fail(click, error); // none of them is sent any more
                 doubt = true;
                 break;
+            }
+            finally {
+                clearTimeout(timer);
             }
             this.render();
         }
@@ -210,19 +225,24 @@ export class Entry {
         this.#wanted.clear();
         this.#unsure.clear();
         this.#sending = false;
+        this.#overdue = false;
         this.writes++;
         this.hold();
         this.render();
         if (doubt || this.#likersChanged)
             this.host.load(this); // a failed write may have been applied all the same
     }
+    #showOverdue = () => {
+        this.#overdue = true;
+        this.render();
+    };
     #fail({ counter, on }, error) {
-        this.#failure = { counter, on, error };
+        this.#failures.set(counter, { on, error });
         if (error.status !== 429 || !error.retryAfter)
             return;
         setTimeout(() => {
-            if (this.#failure?.error === error)
-                this.#failure = undefined;
+            if (this.failure(counter) === error)
+                this.#failures.delete(counter);
             this.render();
         }, error.retryAfter * 1000);
     }

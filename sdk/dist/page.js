@@ -1,10 +1,11 @@
-import { Client } from "./client.js";
+import { Client, lastToken } from "./client.js";
 import { Entry } from "./entry.js";
 import { leaveListeners, returnListeners } from "./lifecycle.js";
 import { Mistakes } from "./mistakes.js";
 import { asError, backoff, fold, foldKeys, keyOf, LikeError, maxItems, } from "./protocol.js";
 import { openChannel } from "./runtime.js";
 import { Stream } from "./stream.js";
+import { userOf } from "./token.js";
 /** How long buttons are gathered into one request. */
 const gather = 20;
 /** How often locked items are read again. The stream does not report locks. */
@@ -36,6 +37,8 @@ export class Page {
     #due = new Set();
     /** Carries {@link News}. After a write, each window reads the item again with its own token. */
     #windows = openChannel("likectl");
+    /** Who made the last click in this window, if that is known. */
+    #user;
     #timer;
     #lockTimer;
     /** The entries whose read is repeated after a pause. */
@@ -73,7 +76,10 @@ export class Page {
         if (!entry)
             return;
         if (data.click) {
-            entry.clickedElsewhere(data.click.counters, data.click.time);
+            const { user, counters, time } = data.click;
+            const isAnotherUser = user && this.#user && user !== this.#user;
+            if (!isAnotherUser)
+                entry.clickedElsewhere(counters, time);
             return;
         }
         if (data.version)
@@ -102,8 +108,9 @@ export class Page {
             this.#schedule(gather);
     }
     clicked({ item }, counters, time) {
+        this.#user = userOf(this.client[lastToken]);
         if (this.signedIn)
-            this.#windows?.postMessage({ item, click: { counters, time } });
+            this.#windows?.postMessage({ item, click: { user: this.#user, counters, time } });
     }
     wrote({ item }) {
         this.#windows?.postMessage({ item, version: this.client.version(item) });

@@ -36,6 +36,8 @@ export interface ItemReactions<Counter extends string = string> {
      * visitor may not list them. They follow the visitor's own like once the server has confirmed it.
      */
     likers?: string[];
+    /** True once a click has waited three seconds for the server, until it is saved or has failed. */
+    pending: boolean;
     /** True if the item takes no new reactions. `toggle` then only removes them. */
     locked: boolean;
     /** True once it is known that the visitor has no valid token. Ask them to sign in. */

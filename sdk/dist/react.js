@@ -100,6 +100,7 @@ export function useReactions(type, ids, counters, options = {}) {
             mine: each((counter) => (entry ? entry.isOn(counter) : false)),
             mineUnknown,
             ...(likers && { likers: entry?.likers(likers) }),
+            pending: names.some((name) => entry?.isPending(name)),
             locked: entry?.locked ?? false,
             signedOut,
             error: errors.find(Boolean) ?? (mineUnknown ? outage : undefined),

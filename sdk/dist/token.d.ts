@@ -1,4 +1,6 @@
 import type { Token } from "./protocol.js";
 export declare function resolveToken(token: Token): Promise<string | undefined>;
+/** Returns a name for a token's user that outlasts the token. It is undefined if the token does not tell. */
+export declare function userOf(token: string | undefined): string | undefined;
 /** Returns a function that gets the visitor's token from a route of your backend, and reuses it for up to a minute. */
 export declare function tokenFrom(url: string): () => Promise<string | undefined>;

@@ -9,6 +9,17 @@ export async function resolveToken(token) {
         throw new TypeError(wrong("token", "a string", text).message);
     return text || undefined;
 }
+/** Returns a name for a token's user that outlasts the token. It is undefined if the token does not tell. */
+export function userOf(token) {
+    try {
+        const payload = token?.split(".")[1] ?? "";
+        const { iss, sub } = JSON.parse(atob(payload.replaceAll("-", "+").replaceAll("_", "/")));
+        return JSON.stringify([iss, sub]);
+    }
+    catch {
+        return undefined;
+    }
+}
 /** Returns undefined for a visitor who is signed out: the route refuses them, or redirects them to a login page. */
 async function fetchToken(url, signal) {
     const get = (redirect) => fetchUncached(url, { redirect, signal });

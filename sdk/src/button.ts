@@ -16,7 +16,11 @@ button[aria-pressed=mixed] { border-style: dashed; border-color: currentColor }
 @media (forced-colors: active) {
   button[aria-pressed=true] { forced-color-adjust: none; color: HighlightText; background: Highlight; outline-color: CanvasText }
 }
-[part=status] { font-size: .85em }
+[part~=pending] svg { fill-opacity: .3 }
+:host { position: relative }
+[part=status] { position: absolute; inset: 100% -.2em auto; z-index: 1; font-size: .7em; line-height: 1.2;
+  text-align: center; color: CanvasText; background: Canvas }
+[part=status][title=""] { pointer-events: none }
 `);
 
 const messages: Record<number, string> = {
@@ -78,17 +82,25 @@ export class LikeButton extends ItemElement {
     this.#heart.style.display = [...this.childNodes].some(isContent) ? "none" : "";
     const pressed = this.entry ? this.entry.isOn(this.counterName) : false;
     const locked = this.entry?.locked;
+    const pending = this.entry?.isPending(this.counterName);
+    const parts = ["button", pressed === undefined && "unknown", locked && "locked", pending && "pending"];
     const attributes = {
       "aria-label": count === undefined ? this.#name : `${this.#name} ${formatsFor(this).exact.format(count)}`,
       "aria-pressed": String(pressed ?? "mixed"),
       "aria-disabled": String(!this.#enabled),
-      part: ["button", pressed === undefined && "unknown", locked && "locked"].filter(Boolean).join(" "),
+      part: parts.filter(Boolean).join(" "),
       title: locked ? "Locked" : "",
     };
     for (const [name, value] of Object.entries(attributes)) this.#button.setAttribute(name, value);
-    const message = error ? messageFor(error) : "";
+    const message = pending ? "Saving…" : this.#explain(error);
     if (this.#status.textContent !== message) this.#status.textContent = message; // or it is announced again
     this.#status.title = error?.status === 400 ? error.message : "";
+  }
+
+  #explain(error: LikeError | undefined): string {
+    if (!error) return "";
+    const unread = this.entry?.state === "loading" && !this.mistake;
+    return unread ? "Not available." : messageFor(error);
   }
 
   /** The name for screen readers. A symbol such as ▲ says less than the counter's name. */

@@ -140,7 +140,8 @@ export abstract class ItemElement extends Base implements View {
   }
 
   get #error(): LikeError | undefined {
-    return this.mistake ?? this.entry?.failure(this.counterName);
+    const unread = this.entry?.state === "loading" ? page?.readError : undefined;
+    return this.mistake ?? this.entry?.failure(this.counterName) ?? unread;
   }
 
   readonly #attach = () => {

@@ -6,6 +6,8 @@ import { asError, backoff, type Counts, type Item, LikeError, type Written } fro
 /** How long live counts may lack a write without saying so: the longest lag that a tier allows, and two messages. */
 const lag = 4000;
 const attempts = 3;
+/** How long a click shows as saved before the server has confirmed it. */
+const optimism = 3000;
 
 export interface View {
   readonly counterName: string;
@@ -81,8 +83,10 @@ export class Entry {
   /** The requests of the last flush, and their token until the next click. */
   #flushed: Promise<unknown> | undefined;
   #flushToken: string | undefined;
-  /** The last click, if it failed and its message is still true. */
-  #failure: { counter: string; on: boolean; error: LikeError } | undefined;
+  /** Set while the server is slow to confirm the clicks. */
+  #overdue = false;
+  /** The clicks that failed and whose messages are still true, by counter. */
+  readonly #failures = new Map<string, { on: boolean; error: LikeError }>();
 
   constructor(
     readonly item: Item,
@@ -134,7 +138,12 @@ export class Entry {
   }
 
   failure(counter: string): LikeError | undefined {
-    return this.#failure?.counter === counter ? this.#failure.error : undefined;
+    return this.#failures.get(counter)?.error;
+  }
+
+  /** Whether a click on a counter has long been waiting for the server. */
+  isPending(counter: string): boolean {
+    return this.#overdue && this.#open().some((click) => click.counter === counter);
   }
 
   /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
@@ -142,9 +151,9 @@ export class Entry {
     this.locked = locked;
     this.#counts = merge(counts, this.#held ? undefined : this.#live);
     this.#mine.read(mine ?? []);
-    if (mine && this.#failure) {
-      const { counter, on, error } = this.#failure;
-      if (this.#mine.get(counter) === on || error.status === 401 || error.status === 404) this.#failure = undefined;
+    for (const [counter, { on, error }] of mine ? this.#failures : []) {
+      const resolved = this.#mine.get(counter) === on || error.status === 401 || error.status === 404;
+      if (resolved) this.#failures.delete(counter);
     }
     this.state = "ready";
     this.render();
@@ -182,7 +191,7 @@ export class Entry {
     this.host.clicked(this, decided, now);
 
     this.#flushToken = undefined;
-    this.#failure = undefined;
+    for (const name of decided) this.#failures.delete(name);
     this.render();
     if (!this.#sending) void this.#send();
   }
@@ -243,12 +252,16 @@ export class Entry {
       const [next] = this.#open();
       if (!next) break;
       this.#current = { ...next, stop: new AbortController() };
+      const timer = setTimeout(this.#showOverdue, optimism);
       try {
         await this.#write(this.#current);
       } catch (cause) {
-        this.#fail(next, asError(cause));
+        const error = asError(cause);
+        for (const click of this.#open()) this.#fail(click, error); // none of them is sent any more
         doubt = true;
         break;
+      } finally {
+        clearTimeout(timer);
       }
       this.render();
     }
@@ -256,17 +269,23 @@ export class Entry {
     this.#wanted.clear();
     this.#unsure.clear();
     this.#sending = false;
+    this.#overdue = false;
     this.writes++;
     this.hold();
     this.render();
     if (doubt || this.#likersChanged) this.host.load(this); // a failed write may have been applied all the same
   }
 
+  readonly #showOverdue = () => {
+    this.#overdue = true;
+    this.render();
+  };
+
   #fail({ counter, on }: Click, error: LikeError) {
-    this.#failure = { counter, on, error };
+    this.#failures.set(counter, { on, error });
     if (error.status !== 429 || !error.retryAfter) return;
     setTimeout(() => {
-      if (this.#failure?.error === error) this.#failure = undefined;
+      if (this.failure(counter) === error) this.#failures.delete(counter);
       this.render();
     }, error.retryAfter * 1000);
   }

@@ -1,4 +1,4 @@
-import { Client } from "./client.js";
+import { Client, lastToken } from "./client.js";
 import { Entry, type Host, type View } from "./entry.js";
 import { leaveListeners, returnListeners } from "./lifecycle.js";
 import { Mistakes } from "./mistakes.js";
@@ -16,16 +16,17 @@ import {
 } from "./protocol.js";
 import { openChannel } from "./runtime.js";
 import { Stream } from "./stream.js";
+import { userOf } from "./token.js";
 
 /** How long buttons are gathered into one request. */
 const gather = 20;
 /** How often locked items are read again. The stream does not report locks. */
 const lockPoll = 4000;
 
-/** Tells the visitor's other windows of a click when it is made, and of its write when that is confirmed. */
+/** Tells other windows of a click when it is made, and of its write when that is confirmed. They may have other users. */
 interface News {
   item: Item;
-  click?: { counters: string[]; time: number };
+  click?: { user?: string; counters: string[]; time: number };
   version?: string;
 }
 
@@ -58,6 +59,8 @@ export class Page implements Host {
   readonly #due = new Set<Entry>();
   /** Carries {@link News}. After a write, each window reads the item again with its own token. */
   readonly #windows = openChannel("likectl");
+  /** Who made the last click in this window, if that is known. */
+  #user: string | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #lockTimer: ReturnType<typeof setTimeout> | undefined;
   /** The entries whose read is repeated after a pause. */
@@ -92,7 +95,9 @@ export class Page implements Host {
     const entry = this.#entries.get(keyOf(data.item));
     if (!entry) return;
     if (data.click) {
-      entry.clickedElsewhere(data.click.counters, data.click.time);
+      const { user, counters, time } = data.click;
+      const isAnotherUser = user && this.#user && user !== this.#user;
+      if (!isAnotherUser) entry.clickedElsewhere(counters, time);
       return;
     }
 
@@ -125,7 +130,8 @@ export class Page implements Host {
   }
 
   clicked({ item }: Entry, counters: string[], time: number) {
-    if (this.signedIn) this.#windows?.postMessage({ item, click: { counters, time } });
+    this.#user = userOf(this.client[lastToken]);
+    if (this.signedIn) this.#windows?.postMessage({ item, click: { user: this.#user, counters, time } });
   }
 
   wrote({ item }: Entry) {

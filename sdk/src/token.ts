@@ -12,6 +12,17 @@ export async function resolveToken(token: Token): Promise<string | undefined> {
   return (text as string) || undefined;
 }
 
+/** Returns a name for a token's user that outlasts the token. It is undefined if the token does not tell. */
+export function userOf(token: string | undefined): string | undefined {
+  try {
+    const payload = token?.split(".")[1] ?? "";
+    const { iss, sub } = JSON.parse(atob(payload.replaceAll("-", "+").replaceAll("_", "/")));
+    return JSON.stringify([iss, sub]);
+  } catch {
+    return undefined;
+  }
+}
+
 /** Returns undefined for a visitor who is signed out: the route refuses them, or redirects them to a login page. */
 async function fetchToken(url: string, signal: AbortSignal): Promise<string | undefined> {
   const get = (redirect: RequestRedirect) => fetchUncached(url, { redirect, signal });

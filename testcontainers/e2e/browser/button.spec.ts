@@ -37,6 +37,21 @@ test("the demo and the dashboard name an embedded tier's substitutes", async ({ 
   await page.screenshot({ path: info.outputPath("dashboard.png") });
 });
 
+test("the demo never shows old changes as the latest", async ({ page, serve }) => {
+  const server = await serve(["--demo"], text);
+  const likes = new Likes({ url: server.url, secret: readFileSync(`${server.data}/secret`) });
+  const item = { type: "post", id: "demo-rapid-clicks" };
+  for (const group of ["a", "b"]) {
+    await likes.setLikes(Array.from({ length: 600 }, (_, i) => ({ user: `${group}${i}`, item })));
+  }
+  await expect.poll(async () => (await (await fetch(`${server.url}/demo?changes=`)).json()).more).toBe(true);
+
+  await page.goto(`${server.url}/demo?visitor=1`);
+  await page.waitForResponse(/changes=[^n]/);
+  await like(page, 0).click();
+  await expect(page.locator("#changes li")).toHaveText(["visitor 1 liked “Counts are live”"]);
+});
+
 test("a locked item only lets a visitor withdraw", async ({ page, serve }) => {
   const { url, data } = await serve([], { LIKECTL_HTTP_CORS_ORIGINS: "*" });
   const [likes, item] = [new Likes({ url, secret: readFileSync(`${data}/secret`) }), { type: "post", id: "1" }];

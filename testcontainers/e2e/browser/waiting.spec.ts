@@ -1,0 +1,68 @@
+import { expect, type Page } from "@playwright/test";
+import { test } from "./server";
+
+const firstPost = (page: Page) => page.getByRole("article").first();
+const button = (page: Page, name: string) => firstPost(page).getByRole("button", { name });
+const messages = (page: Page) => firstPost(page).locator("[part=status]:not(:empty)");
+const places = (page: Page) =>
+  page.locator("like-button").evaluateAll((all) => all.map((e) => e.getBoundingClientRect().toJSON()));
+
+test("a click that waits is pending, and then saved", async ({ page, serve }) => {
+  const server = await serve(["--demo"]);
+  await page.goto(`${server.url}/demo?visitor=1`);
+  await expect(button(page, "Like 0")).toBeEnabled();
+
+  const resume = server.freeze();
+  await button(page, "Like").click();
+  await expect(messages(page)).toHaveCount(0);
+  await expect(messages(page)).toHaveText(["Saving…"]);
+  await expect(button(page, "Like 1")).toHaveAttribute("part", "button pending");
+  await expect(button(page, "Like 1")).toHaveAttribute("aria-pressed", "true");
+
+  await resume();
+  await expect(messages(page)).toHaveCount(0);
+  await expect(button(page, "Like 1")).toHaveAttribute("part", "button");
+});
+
+test("each click that is not saved says so, and no button moves", async ({ page, serve }, info) => {
+  const server = await serve(["--demo"]);
+  await page.goto(`${server.url}/demo?visitor=1`);
+  await expect(button(page, "Like 0")).toBeEnabled();
+  const before = await places(page);
+
+  await server.kill();
+  for (const name of ["Like", "Save", "Upvote"]) await button(page, name).click();
+  await expect(messages(page)).toHaveText(Array(3).fill("Not saved. Try again."));
+  expect(await places(page)).toEqual(before);
+  await page.screenshot({ path: info.outputPath("not-saved.png") });
+});
+
+test("buttons whose first read fails say so, until it succeeds", async ({ page, serve }) => {
+  const server = await serve(["--demo"]);
+  await page.route("**/v1/reactions", (route) => route.abort());
+  await page.goto(`${server.url}/demo?visitor=1`);
+  await expect(messages(page)).toHaveText(Array(5).fill("Not available."));
+
+  await page.unrouteAll();
+  await expect(button(page, "Like 0")).toBeEnabled();
+  await expect(messages(page)).toHaveCount(0);
+});
+
+test("a click does not cancel another user's in the same browser", async ({ page, serve }) => {
+  const server = await serve(["--demo"]);
+  const other = await page.context().newPage();
+  await page.goto(`${server.url}/demo?visitor=1`);
+  await other.goto(`${server.url}/demo?visitor=2`);
+
+  // The first vote is on its way until the second is saved.
+  let second: Promise<unknown> | undefined;
+  await page.route("**/v1/like", async (route) => {
+    second ??= Promise.all([other.waitForResponse("**/v1/like"), button(other, "Downvote").click()]);
+    await second;
+    await route.continue();
+  });
+  await button(page, "Upvote").click();
+  await expect(button(other, "Upvote 1")).toBeVisible();
+  await expect(button(page, "Upvote 1")).toHaveAttribute("aria-pressed", "true");
+  await expect(button(page, "Downvote 1")).toHaveAttribute("aria-pressed", "false");
+});
