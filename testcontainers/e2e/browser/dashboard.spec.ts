@@ -237,8 +237,14 @@ test("a look-up keeps its own time through an outage, and recovers", async ({ pa
   await found.getByLabel("Token for the look-up").fill(await adminToken(server));
   await expect(found.getByRole("row", { name: "likes 3" })).toBeVisible();
 
+  // A stall does not delay the next refresh.
+  const resume = server.freeze();
+  await expect(page.getByRole("status")).toContainText("The server does not respond");
+  await Promise.all([page.waitForResponse("**/item"), resume()]);
+  await page.waitForResponse("**/item", { timeout: 15_000 });
+
   const restart = await server.kill();
-  await expect(found).toContainText("Not available");
+  await expect(found).toContainText("Not available: the server does not respond");
   await expect(card(page, "Counts")).not.toHaveCSS("opacity", "1");
   const time = await found.getByText("As of").innerText();
   await page.waitForEvent("requestfailed", (request) => request.url().endsWith("/item"));

@@ -116,6 +116,6 @@ export async function showHotItems(state: State): Promise<void> {
   } catch (error) {
     const { cause, message } = error as Error;
     if (cause === 401 || cause === 403) askForToken("The token was refused: it has expired, or is not an admin token.");
-    else fill(busiest.element, el("p.muted", `Not available: ${message}`));
+    else for (const list of [busiest, mostLiked]) fill(list.element, el("p.muted", `Not available: ${message}`));
   }
 }

@@ -1,5 +1,5 @@
 import { type Day, historyCard } from "./history";
-import { byId, clock, el, fill, format, formatTime, fragment, link, replaceFragment, table } from "./page";
+import { byId, clock, el, fill, format, formatTime, fragment, link, replaceFragment, request, table } from "./page";
 import { adminToken, setAdminToken, tokenCommand } from "./token";
 
 // These types match those of pkg/jobs/moderation.
@@ -144,7 +144,7 @@ function draw(): void {
 
 /** Throws if the server is down or fails. */
 async function find(route: string, id: string, signal: AbortSignal): Promise<typeof shown> {
-  const response = await fetch(`/admin/v1/${route}`, {
+  const response = await request(`/admin/v1/${route}`, {
     method: "POST",
     headers: { Authorization: `Bearer ${adminToken()}`, "Content-Type": "application/json" },
     body: JSON.stringify({ id, limit: 20, days: 30 }),
@@ -160,6 +160,7 @@ async function find(route: string, id: string, signal: AbortSignal): Promise<typ
 
 /** Keeps a result current until the signal aborts. A hidden page pauses. */
 async function follow(route: string, id: string, signal: AbortSignal): Promise<void> {
+  let tookBefore = 0;
   do {
     const began = performance.now();
     const next = await find(route, id, signal).catch((error: Error) => ({ ...shown, failure: error.message }));
@@ -167,7 +168,10 @@ async function follow(route: string, id: string, signal: AbortSignal): Promise<v
     shown = next;
     draw();
 
-    const pause = next.failure ? refreshMs : Math.max(refreshMs, 10 * (performance.now() - began));
+    // One slow response may be due to a stall of the server, so the faster of the last two counts.
+    const took = next.failure ? 0 : performance.now() - began;
+    const pause = Math.max(refreshMs, 10 * Math.min(took, tookBefore));
+    tookBefore = took;
     await new Promise((resolve) => setTimeout(requestAnimationFrame, pause, resolve));
   } while (!signal.aborted);
 }

@@ -65,8 +65,12 @@ export function link(kind: "item" | "user", id: string, text = id): HTMLElement 
 
 export const clock = (time: Date) => time.toLocaleTimeString("en-GB");
 
+/** Like `fetch`, but with one message for all the ways in which a request gets no response. */
+export const request = (path: string, init: RequestInit) =>
+  fetch(path, init).catch(() => Promise.reject(new Error("the server does not respond")));
+
 export async function get<T>(path: string, headers: HeadersInit = {}): Promise<T> {
-  const response = await fetch(path, { headers, signal: AbortSignal.timeout(10_000) });
+  const response = await request(path, { headers, signal: AbortSignal.timeout(5000) });
   if (!response.ok) throw new Error(`${path}: ${response.status} ${response.statusText}`, { cause: response.status });
   return response.json();
 }
