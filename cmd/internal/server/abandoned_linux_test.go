@@ -64,7 +64,7 @@ func TestAWriteWhoseClientHasGoneIsNotApplied(t *testing.T) {
 
 			metrics := httptest.NewRecorder()
 			ann.s.metrics.Handler().ServeHTTP(metrics, httptest.NewRequest(http.MethodGet, "/metrics", nil))
-			require.Contains(t, metrics.Body.String(), `_count{route="POST /v1/like",status="499"} 2`, "a hang-up is no error of the server")
+			require.Contains(t, metrics.Body.String(), `_count{kind="write",route="POST /v1/like",status="499"} 2`, "a hang-up is no error of the server")
 		})
 	}
 }
