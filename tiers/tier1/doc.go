@@ -43,11 +43,13 @@
 // either, provided that fsync, synchronous_commit and full_page_writes are on. These settings are checked at startup.
 // Nothing is accepted while the database is down.
 //
-// # Rejected design
+// # Rejected designs
 //
-// Reading an edge's old state in a CTE would use the statement's snapshot, so
-// two concurrent first likes by one user would both count. The column "was"
-// instead captures the old state under the row lock.
+//   - Counting edges on every read: it scans all likes of every item shown.
+//   - A fixed number of lanes, or of places for writes: many cost a third of the likes in memory, and slow the feeds in a
+//     burst. Few leave a fast disk idle.
+//   - Reading an edge's old state in a CTE: it would use the statement's snapshot, so two concurrent first likes by one
+//     user would both count. The column "was" instead captures the old state under the row lock.
 //
 // # Memory on SQLite
 //

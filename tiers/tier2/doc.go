@@ -90,6 +90,8 @@
 //     older operation then wins.
 //   - Trusting an unconfirmed lease, or taking it during the commit: both break
 //     R2.
+//   - Spooling likes while Postgres is busy: the replay competes for the same disk, other instances miss those likes, and a
+//     lost instance would lose them without any outage.
 //
 // # Feeds
 //

@@ -85,4 +85,14 @@
 // more than 2 s ahead, the response waits up to 2 s for the aggregator. It then reports ErrUncertain, and the operation
 // is still applied. An operation that was accepted without its read gets such a timestamp from the aggregator
 // (repeats.go). Timestamps end in the year 2091.
+//
+// # Rejected designs
+//
+//   - Pending counts in Redis, added to the durable ones: the sum drifts and dips.
+//   - A Bloom filter instead of reading the edge: imports and erasures bypass the log at this tier, so a filter that
+//     follows the log would miss them.
+//   - Noting a like in Redis beside the append, or after the response: a failed like shows, or a second click is answered
+//     as a first.
+//   - Offsets outside the database: a crash between the two commits counts twice.
+//   - Aggregators that fill empty cache entries: an older count can arrive after a newer one was evicted.
 package tier3

@@ -27,4 +27,8 @@
 //
 // If the database loses commits, replaying the log does not restore the counts, since the registers already have those
 // records. A [Recounter] restores them.
+//
+// # Rejected design
+//
+// A first like cannot do without a statement. Only that shows that the Bloom filter is current and the user is not erased.
 package tier4

@@ -46,4 +46,9 @@
 // triggers list the written counters in the unlogged table likectl_moving. A crash of a database loses that list, and
 // the move then fails before the switch. If the command is killed, the triggers stay until the move is resumed, aborted
 // or cleaned up.
+//
+// # Rejected designs
+//
+//   - One central slot map: an instance that is cut off from it would query databases for slots that they no longer own.
+//   - Two databases that apply a slot during a move: an instance that switches over could show an older count than before.
 package slots
