@@ -12,8 +12,10 @@ import (
 // Many reads at once suit a disk that takes time. On a server that is short of CPU time, they only slow each other down until
 // they time out. Each timeout costs a connection, whose replacement takes more CPU time, so the server never recovers.
 // After a read has taken longer than strainedRead, only fewReads therefore run at once, for strainedFor.
+//
+// On a saturated disk a read can take a second, and the limit would only shrink the feeds' share of that disk.
 const (
-	strainedRead = 500 * time.Millisecond
+	strainedRead = 1500 * time.Millisecond
 	strainedFor  = 10 * time.Second
 	fewReads     = 4
 )
