@@ -32,7 +32,7 @@ func TestASlowServerGetsFewReadsAtATime(t *testing.T) {
 			})
 		}
 		awaitLocks(t, r, want)
-		_, err = locker.Exec(ctx, "select pg_sleep(0.6)")
+		_, err = locker.Exec(ctx, "select pg_sleep(1.6)")
 		require.NoError(t, err)
 		awaitLocks(t, r, want) // no reader can leave, so one too many would still be there
 
