@@ -45,7 +45,7 @@ func TestProxiesPassOnThatAClickWasAbandoned(t *testing.T) {
 	} {
 		body := fmt.Sprintf(`{"item_id":"%d","item_type":"post"}`, item+1)
 		require.NoError(t, haproxy.Up(t.Context(), balancetest.Instances))
-		require.NoError(t, paused.Signal(syscall.SIGSTOP))
+		require.NoError(t, paused.Pause())
 
 		ctx, abandon := context.WithCancel(t.Context())
 		go func() { _, _ = fleet.Client{Token: user}.Send(ctx, c.abandoned, c.proxy+"/v1/like", body) }()

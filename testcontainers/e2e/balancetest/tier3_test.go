@@ -266,7 +266,7 @@ func TestTier3WhileAggregatorsGoWrong(t *testing.T) {
 		tiertest.Outage{
 			Name: "an aggregator stopped (SIGSTOP) for longer than its lease", For: longtest.Pick(4*time.Second, 15*time.Second),
 			Start: func(context.Context) (func(context.Context) error, error) {
-				return func(context.Context) error { return f.aggregators[0].Signal(syscall.SIGCONT) }, f.aggregators[0].Signal(syscall.SIGSTOP)
+				return func(context.Context) error { return f.aggregators[0].Signal(syscall.SIGCONT) }, f.aggregators[0].Pause()
 			},
 		},
 		tiertest.Outage{Name: "every record appended again", Start: f.duplicate},

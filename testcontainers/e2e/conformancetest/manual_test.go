@@ -176,7 +176,7 @@ func TestTheManualLeadsFromAProgramToTier2(t *testing.T) {
 	main = replaced(t, main, `(?s)check\(likepgx.Migrate.*service.Handler\(.*?\n`, dialing)
 	b.build(replaced(t, main, `"likectl/pkg/likectl/\w+"`, ""))
 	require.NoError(t, errOf(db.Exec(t.Context(), "delete from notifications where liker = 'ann'"))) // only the stored cursor now prevents a second one
-	require.NoError(t, server.Signal(syscall.SIGSTOP))                                               // the program starts and serves its page all the same
+	require.NoError(t, server.Pause())                                                               // the program starts and serves its page all the same
 	stopFirst, stopSecond = b.start(first, "/dev/null"), b.start(second, "/dev/null")
 	require.NoError(t, server.Signal(syscall.SIGCONT))
 	b.visit(first, "dee")

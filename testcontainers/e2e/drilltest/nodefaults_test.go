@@ -33,7 +33,7 @@ func (f *fleet) masterHangs(addr string) fault {
 
 func (f *fleet) aggregatorHangs() fault {
 	return fault{
-		begin: func(tb testing.TB) { require.NoError(tb, f.aggregator.Signal(syscall.SIGSTOP)) },
+		begin: func(tb testing.TB) { require.NoError(tb, f.aggregator.Pause()) },
 		end:   func(tb testing.TB) { require.NoError(tb, f.aggregator.Signal(syscall.SIGCONT)) },
 	}
 }

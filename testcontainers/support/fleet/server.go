@@ -111,6 +111,15 @@ func (s *Server) PID() int { return s.cmd.Process.Pid }
 // Signal sends the process a signal.
 func (s *Server) Signal(sig os.Signal) error { return s.cmd.Process.Signal(sig) }
 
+// Pause freezes the process until it gets SIGCONT. It waits for all threads, which may run on after the signal is sent.
+func (s *Server) Pause() error {
+	if err := s.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	_, err := syscall.Wait4(s.PID(), nil, syscall.WUNTRACED, nil)
+	return err
+}
+
 // Kill ends the process as kill -9 does and returns once it is gone.
 func (s *Server) Kill() error {
 	err := s.cmd.Process.Kill()
