@@ -65,6 +65,8 @@ type edgeTerms struct {
 	turn, recentsTurn fallback.Turn
 	// lenient means that the only caller prefers no answer to a guess.
 	lenient bool
+	// skipsClocks lets the fetch read stored edges without their clocks; see [edgeFetch.readAfterRecents].
+	skipsClocks bool
 }
 
 // edgeFetch reads some edges of one user. Its slices are parallel.
@@ -91,10 +93,13 @@ func (s *Service) fetchEdges(ctx context.Context, terms edgeTerms, set *trustedS
 		keys: keys, out: out, recents: make([]store.CacheEntry, len(keys)), lags: make([]time.Duration, len(keys)),
 	}
 
-	if set.allCurrent() { // then the databases are current enough by themselves
+	switch {
+	case set.allCurrent(): // then the databases are current enough by themselves
 		f.sparse = set.IsMarker()
 		f.readWithoutRecents(ctx, set)
-	} else {
+	case f.skipsClocks:
+		f.readAfterRecents(ctx, set)
+	default:
 		f.readBesideRecents(ctx, set)
 	}
 
@@ -201,6 +206,10 @@ func (f *edgeFetch) readFiltered(ctx context.Context, database int, at []int) {
 func (f *edgeFetch) readRegisters(ctx context.Context, database int, at []int) {
 	rows := make([]likes.Register, len(at))
 	err := f.edgeQueues[database].registers.Read(ctx, f.turn, localcache.Pick(f.keys, at), rows)
+	f.setStored(at, rows, err)
+}
+
+func (f *edgeFetch) setStored(at []int, rows []likes.Register, err error) {
 	for n, i := range at {
 		f.out[i] = localcache.Answer[edge]{Value: edgeOf(rows[n]), Err: err}
 	}
@@ -266,9 +275,14 @@ func (f *edgeFetch) newestRecent(i int) (recent edge) {
 	return recent
 }
 
-// accept caches an answer, but not beyond the time at which its lag would make it stale.
+// accept caches an answer, but not beyond the time at which its lag would make it stale. It does not cache one whose clock may
+// have been skipped, since later callers may need that.
 func (f *edgeFetch) accept(i int) {
-	v := f.edges.Offer(f.keys[i], f.out[i].Value, f.began.Add(min(0, f.timing.blind-f.lags[i])))
+	v := f.out[i].Value
+	if v.Version != 0 || !f.skipsClocks {
+		v = f.edges.Offer(f.keys[i], v, f.began.Add(min(0, f.timing.blind-f.lags[i])))
+	}
+
 	v.stale = !v.erased && f.lags[i] > f.contract.EdgeStaleness && v.time().UnixMicro() < f.bound()
 	f.out[i].Value = v
 	if !v.stale {

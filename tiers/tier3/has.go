@@ -37,8 +37,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 
 	// The set is final unless a version token or the spool may be newer.
 	now := time.Now()
-	nothingSpooled := s.own.Spool == nil || s.own.Spool.Len() == 0
-	if set.allCurrent() && len(seen) == 0 && nothingSpooled {
+	if set.allCurrent() && !s.comparesClocks(seen) {
 		set.settled = page.AnswerFromSet(set.Set, s.edges.Recent(user, now))
 	}
 
@@ -59,6 +58,11 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		s.answerMissing(ctx, &page, state, &set, seen, &from)
 	}
 	s.hooks.read(Edges, from)
+}
+
+// comparesClocks reports whether stored edges must be compared with version tokens or spooled operations.
+func (s *Service) comparesClocks(seen []likes.Version) bool {
+	return len(seen) > 0 || s.own.Spool != nil && s.own.Spool.Len() > 0
 }
 
 // answerMissing fetches the edges that memory could not answer. An edge that is proven absent keeps the set's answer.
@@ -101,8 +105,10 @@ func (s *Service) fetchMissing(ctx context.Context, state cacheState, set *trust
 	case state == cachesLagging:
 		// Queue the reads of recents, which every page needs now, so that they are batched. No other caller may join the
 		// fetch, since this one may be lenient.
-		lenient := likes.IsLenient(ctx) && !s.without.lenientInLag
-		s.fetchEdges(ctx, edgeTerms{turn: fallback.Direct, recentsTurn: fallback.Wait, lenient: lenient}, set, keys, out)
+		terms := edgeTerms{turn: fallback.Direct, recentsTurn: fallback.Wait}
+		terms.lenient = likes.IsLenient(ctx) && !s.without.lenientInLag
+		terms.skipsClocks = set.IsLong() && !s.comparesClocks(seen)
+		s.fetchEdges(ctx, terms, set, keys, out)
 
 	case set.IsMarker():
 		// Fetch alone. One user's pages seldom overlap in time, so joining fetches would cost more than it saves.

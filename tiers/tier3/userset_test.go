@@ -40,7 +40,7 @@ func (k *node) setSource(db *database) store.SetSource {
 }
 
 // longFaults are the runs of tier 3 in which users have long histories.
-var longFaults = []faults{"long", "long+stall+zombie", "long+away", "long+all"}
+var longFaults = []faults{"long", "long+stall+zombie", "long+away", "long+burst", "long+all"}
 
 func (r *run) storeOldLikes() {
 	for _, user := range r.users {
