@@ -573,6 +573,21 @@ func TestALostLeaseEndsTheHeartbeats(t *testing.T) {
 
 // TestALateAnswerVouchesOnlyForTheTimeBeforeItsWindow: an aggregator that stalled after its commit cannot vouch for
 // its successor's commits.
+func TestHeartbeatsOutlastSlowWindows(t *testing.T) {
+	t.Parallel()
+	onStage(t, 1, func(s *stage) {
+		s.dbs[0].windowTime = 1200 * time.Millisecond
+		s.start(tier3.AggregatorHooks{})
+		s.until("it lives", func() bool { return !s.Redis.Heartbeats[[2]int{0, 0}].At.IsZero() })
+
+		for user := range int64(200) {
+			s.log(0, like(itemIn(0), 1+user, 1))
+			<-time.After(100 * time.Millisecond)
+			s.do(func() { require.Less(t, time.Since(s.Redis.Heartbeats[[2]int{0, 0}].At), 2*time.Second) })
+		}
+	})
+}
+
 func TestALateAnswerVouchesOnlyForTheTimeBeforeItsWindow(t *testing.T) {
 	t.Parallel()
 	lateAnswer(t, intact)

@@ -91,6 +91,9 @@ func (l ledger) CommitWindow(ctx context.Context, w store.Window) (store.Committ
 		w.Advances[i].Unpublished = slices.Clone(w.Advances[i].Unpublished)
 	}
 	l.waitForDisk(ctx, len(w.Writes), diskWriteTime)
+	if l.windowTime > 0 {
+		<-time.After(l.windowTime)
+	}
 	var done store.Committed // read only if the step has answered: else it may land later
 	err := l.step(ctx, l.database, "write", func() (err error) {
 		done, err = l.window(w)

@@ -127,6 +127,9 @@ func (l *lane) run(ctx context.Context) {
 		l.recover(ctx)
 		l.publishPending(ctx)
 		applied := l.round(ctx)
+		if applied {
+			l.adopt(ctx) // a renewal during a slow round lets the heartbeat outlast the next one
+		}
 		l.continueRuns(ctx)
 		l.heartbeatOf(ctx)
 		if applied {

@@ -159,8 +159,8 @@ func linger(events int) time.Duration {
 }
 
 const (
-	// windowTime is how long a round should take. A heartbeat carries the start of a window and must last until the end of the
-	// next one, so windows of a second would make instances distrust the caches.
+	// windowTime is how long a round should take. A heartbeat must last until the end of the next round, so rounds of 1.5 s
+	// would make instances distrust the caches.
 	windowTime = 500 * time.Millisecond
 	// smallWindow limits a lane's rounds until their cost is known. No slow round lowers the limit further, since the fixed
 	// cost of a transaction would then dominate.

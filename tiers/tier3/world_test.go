@@ -74,6 +74,8 @@ type database struct {
 	rows    map[store.Key]store.Counted // at tier 4, by shard
 	redo    [partitions][]byte
 	refuse  func(store.Window) error
+	// windowTime is how long a commit takes.
+	windowTime time.Duration
 	// timesOutAt, if not 0, is the number of edges from which a read fails.
 	timesOutAt int
 	statements int
