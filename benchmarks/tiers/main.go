@@ -95,7 +95,8 @@ func run(ctx context.Context, o options) (err error) {
 
 func measureAll(ctx context.Context, parts []part, o options) (results, error) {
 	r := results{Report: runner.NewReport(o.rounds, o.length), Command: command(), parts: parts}
-	rounds := runner.Rounds{N: o.rounds, Length: o.length, Timeout: 30 * time.Minute, Progress: os.Stderr}
+	const longestStep = 90 * time.Minute // tier 4 imports and counts the old store
+	rounds := runner.Rounds{N: o.rounds, Length: o.length, Timeout: longestStep, Progress: os.Stderr}
 	for i, p := range parts {
 		fmt.Fprintf(os.Stderr, "== %s, after %.0f s\n", p.name, time.Since(r.Started).Seconds())
 		err := rounds.Run(ctx, p.cases)
