@@ -571,8 +571,6 @@ func TestALostLeaseEndsTheHeartbeats(t *testing.T) {
 	})
 }
 
-// TestALateAnswerVouchesOnlyForTheTimeBeforeItsWindow: an aggregator that stalled after its commit cannot vouch for
-// its successor's commits.
 func TestHeartbeatsOutlastSlowWindows(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
@@ -588,6 +586,8 @@ func TestHeartbeatsOutlastSlowWindows(t *testing.T) {
 	})
 }
 
+// TestALateAnswerVouchesOnlyForTheTimeBeforeItsWindow: an aggregator that stalled after its commit cannot vouch for
+// its successor's commits.
 func TestALateAnswerVouchesOnlyForTheTimeBeforeItsWindow(t *testing.T) {
 	t.Parallel()
 	lateAnswer(t, intact)
