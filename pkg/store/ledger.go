@@ -121,6 +121,8 @@ type Committed struct {
 	Changed []Counted
 	// Applied is how many writes and events were new.
 	Applied int
+	// Outside is the time that was spent before and after the transaction, as in tier 4's edge store.
+	Outside time.Duration
 }
 
 // EdgeAt is an edge and its item's counter, read from one snapshot.

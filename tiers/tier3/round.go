@@ -109,17 +109,20 @@ func (l *lane) setWidth(n int) {
 	}
 }
 
-// planNextRound sets the width, the size and the start of the next round from a successful one.
+// planNextRound sets the width, the size and the start of the next round from a successful one. The width follows only the
+// time in the database: an edge store already runs a window's statements at once, so more windows would only be smaller.
 func (l *lane) planNextRound(windows []*window, began time.Time, took time.Duration) {
 	events := 0
+	var inDatabase time.Duration
 	for _, w := range windows {
 		events += w.stats.Events
+		inDatabase = max(inDatabase, w.took-w.done.Outside)
 	}
 
 	l.wait.Reset()
 	l.passing = false
 	l.events = events
-	l.width.Observe(took)
+	l.width.Observe(inDatabase)
 	l.resize(events, took)
 	if !slices.ContainsFunc(windows, func(w *window) bool { return w.full }) {
 		l.lingers = began.Add(linger(events))

@@ -27,6 +27,7 @@ type window struct {
 
 	stats WindowStats
 	done  store.Committed
+	took  time.Duration
 	err   error
 }
 
@@ -104,6 +105,7 @@ func (w *window) commit(ctx context.Context) {
 		})
 	}
 
+	w.took = time.Since(began)
 	w.stats.Applied = w.done.Applied
 	w.hooks.window(w.n, w.stats, began, w.err)
 }

@@ -65,3 +65,28 @@ func TestAViralItemUsesEveryLaneOfASlowDatabase(t *testing.T) {
 	}))
 	require.Equal(t, []int64{int64(users)}, p.counts(t, 1))
 }
+
+// slowPuts delays each write to the edge store.
+type slowPuts struct{ store.Registers }
+
+func (s slowPuts) Put(ctx context.Context, rs []store.SlotEdge, old ...likes.Register) error {
+	_ = retry.Sleep(ctx, 500*time.Millisecond)
+	return s.Registers.Put(ctx, rs, old...)
+}
+
+func TestASlowEdgeStoreDoesNotSplitTheWindows(t *testing.T) {
+	t.Parallel()
+	const rounds = 12 // enough for the width to reach its limit, if it followed the edge store
+	cfg, ctx := configWith(t, 1), t.Context()
+	cfg.Aggregate.Lanes = config.Default().Aggregate.Lanes
+	p := start(t, cfg, tiers.Options{Serve: true}, func(s *tiers.Stores) {
+		s.Registers = slowPuts{s.Registers}
+	})
+
+	for user := 1; user <= rounds; user++ {
+		require.NoError(t, p.apply(ctx, op(likes.Set, user, 1)))
+		require.NoError(t, settled(ctx, p))
+	}
+	require.Equal(t, []int64{rounds}, p.counts(t, 1))
+	require.Less(t, p.Lanes(), cfg.Lanes())
+}

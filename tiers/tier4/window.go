@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"likectl/pkg/base/killpoint"
 	"likectl/pkg/likes"
@@ -21,6 +22,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 		return l.commitWithoutEdges(ctx, w)
 	}
 
+	began := time.Now()
 	floors, old, committed, err := l.prepare(ctx, w)
 	if err != nil {
 		return store.Committed{}, err
@@ -32,10 +34,12 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	counts, changed, replaced := l.decide(w, floors, old)
 	l.addWriters(w.Advances, 1)
 	defer l.addWriters(w.Advances, -1)
+	opened := time.Now()
 	done, err := l.CommitCounts(ctx, counts)
 	if err != nil {
 		return store.Committed{}, err
 	}
+	transaction := time.Since(opened)
 	committed()
 	if l.cfg.Observer != nil {
 		l.cfg.Observer.Committed(w.Writes)
@@ -48,6 +52,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	l.markWritten(counts)
 
 	done.Applied += len(changed)
+	done.Outside = time.Since(began) - transaction
 	nameStripes(done.Changed, counts.Deltas)
 	return done, nil
 }
