@@ -143,7 +143,7 @@ export class Entry {
         }
         this.host.clicked(this, decided, now);
         this.#flushToken = undefined;
-        for (const name of decided)
+        for (const name of [counter, ...this.#rivals(counter)])
             this.#failures.delete(name);
         this.render();
         if (!this.#sending)

@@ -191,7 +191,7 @@ export class Entry {
     this.host.clicked(this, decided, now);
 
     this.#flushToken = undefined;
-    for (const name of decided) this.#failures.delete(name);
+    for (const name of [counter, ...this.#rivals(counter)]) this.#failures.delete(name);
     this.render();
     if (!this.#sending) void this.#send();
   }

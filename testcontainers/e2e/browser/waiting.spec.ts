@@ -37,6 +37,20 @@ test("each click that is not saved says so, and no button moves", async ({ page,
   await page.screenshot({ path: info.outputPath("not-saved.png") });
 });
 
+test("a later vote removes the message of a failed one", async ({ page, serve }) => {
+  const server = await serve(["--demo"]);
+  await page.goto(`${server.url}/demo?visitor=1`);
+  await Promise.all([page.waitForResponse("**/v1/like"), button(page, "Upvote").click()]);
+
+  await page.route("**/v1/like", (route) => route.abort());
+  await button(page, "Downvote").click();
+  await expect(messages(page)).toHaveText(["Not saved. Try again."]);
+
+  await page.unrouteAll();
+  await button(page, "Upvote").click();
+  await expect(messages(page)).toHaveCount(0);
+});
+
 test("buttons whose first read fails say so, until it succeeds", async ({ page, serve }) => {
   const server = await serve(["--demo"]);
   await page.route("**/v1/reactions", (route) => route.abort());
