@@ -185,6 +185,8 @@ test("the lists of items can be used by keyboard under traffic", async ({ page, 
   await expect(mostLiked.getByRole("link")).toHaveText(["post:3", "post:2", "post:1"]);
   await expect(second.getByRole("cell").nth(1)).toHaveText("100");
   await expect(second.getByRole("link")).toBeFocused();
+  await expect(busiest).toContainText("Rows keep their places");
+  await expect(mostLiked).not.toContainText("Rows keep their places");
 
   await page.keyboard.press("Enter");
   await expect(card(page, "Look-up")).toBeFocused();
@@ -200,6 +202,33 @@ test("the lists of items can be used by keyboard under traffic", async ({ page, 
     await page.emulateMedia({ colorScheme });
     expect(await page.evaluate(faintTexts), colorScheme).toEqual([]);
   }
+});
+
+test("the keyboard keeps a place when a token is pasted or a look-up is closed", async ({ page, serve }) => {
+  const server = await serve();
+  const found = card(page, "Look-up");
+  const token = found.getByLabel("Token for the look-up");
+  await page.goto(`${server.admin}/dashboard#item=post:9`);
+
+  await token.fill("not.an.admin");
+  await expect(found).toContainText("is not an admin token");
+  await expect(token).toBeFocused();
+
+  await token.fill("“quoted”");
+  await page.getByRole("button", { name: "Look up" }).click();
+  await expect(found).toContainText("is not an admin token");
+
+  await token.fill(await adminToken(server));
+  await expect(found).toContainText(`"9" has no reactions`);
+  await expect(found).toBeFocused();
+
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Enter");
+  await expect(page.getByLabel("Id to look up")).toBeFocused();
+
+  await page.evaluate("sessionStorage.clear()");
+  await page.getByLabel("Admin token").fill(await adminToken(server));
+  await expect(page.locator("#hot")).toBeFocused();
 });
 
 /** Runs in the page, and returns its texts that have a contrast below 4.5 to 1. */

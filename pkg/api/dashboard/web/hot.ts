@@ -1,6 +1,6 @@
 import { byId, el, fill, format, get, link, table } from "./page";
 import type { State } from "./state";
-import { adminToken, setAdminToken, tokenCommand } from "./token";
+import { adminToken, hasToken, setAdminToken, tokenCommand } from "./token";
 
 // These types match those of pkg/api/adminapi.
 interface Ranked {
@@ -59,7 +59,10 @@ class ItemList {
 
     const head = ["Item", ...columns.map((column) => headings[column])];
     const cells = this.#shown.map((row) => [link("item", row.item, row.name), ...columns.map((c) => format(row[c]))]);
-    fill(this.element, cells.length > 0 ? table(head, cells) : el("p.muted", this.empty));
+    const parts = [cells.length > 0 ? table(head, cells) : el("p.muted", this.empty)];
+    const outOfOrder = held.some(({ name }, i) => name !== rows[i]?.name);
+    if (outOfOrder) parts.push(el("p.muted", "Rows keep their places while you use the list."));
+    fill(this.element, ...parts);
   }
 
   /** The rows that keep their places: those down to the one with the keyboard's focus or the pointer. */
@@ -107,10 +110,11 @@ function askForToken(why: string): void {
 export async function showHotItems(state: State): Promise<void> {
   const token = adminToken();
   if (!token) return askForToken("Item ids are shown only to administrators.");
-  if (!/^[\w.-]+$/.test(token)) return askForToken("This is not a token.");
+  if (!hasToken()) return askForToken("This is not a token.");
 
   try {
     await showLists(state.tier, { Authorization: `Bearer ${token}` });
+    if (document.activeElement === input) busiest.element.focus();
     input.hidden = true;
     input.value = "";
   } catch (error) {

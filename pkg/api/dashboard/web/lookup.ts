@@ -1,6 +1,6 @@
 import { type Day, historyCard } from "./history";
 import { byId, clock, el, fill, format, formatTime, fragment, link, replaceFragment, request, table } from "./page";
-import { adminToken, setAdminToken, tokenCommand } from "./token";
+import { adminToken, hasToken, setAdminToken, tokenCommand } from "./token";
 
 // These types match those of pkg/jobs/moderation.
 interface Key {
@@ -97,9 +97,14 @@ function showItem(item: Item): HTMLElement[] {
   if (item.topic) about.append(` · topic ${item.topic}`);
   if (item.owner_id) about.append(" · owner ", link("user", item.owner_id));
   if (item.merged_into) about.append(" · merged into ", link("item", item.merged_into));
+
+  const findings = notes(item);
+  const isEmpty = !item.registered && item.counters.every((c) => c.count === 0);
+  if (isEmpty) findings.unshift(el("p", `"${item.item_id}" has no reactions. If you expect some, check the id.`));
+
   const counts = item.counters.map((c) => [c.counter, format(c.count)]);
   return [
-    heading(nameOf(item), about, ...notes(item)),
+    heading(nameOf(item), about, ...findings),
     titled("Counts", table(["Counter", "Count"], counts)),
     historyOf(item),
     recent(item.recent, "User", (r) => link("user", r.user_id)),
@@ -139,18 +144,26 @@ function draw(): void {
   if (failure) parts[0]?.append(el("p.down", `Not available: ${failure}. Trying again.`));
   if (read) parts[0]?.append(Object.assign(el("p.muted", `As of ${clock(read)}`), { ariaLive: "off" }));
   found.classList.toggle("stale", Boolean(failure));
+
+  // The keyboard stays in the look-up when its token field is replaced.
+  const hadFocus = found.contains(document.activeElement);
   fill(found, ...parts);
+  const hasPlace = found.contains(document.activeElement) && document.activeElement !== found;
+  if (hadFocus && !hasPlace) (found.querySelector("input") ?? found).focus({ preventScroll: true });
 }
 
 /** Throws if the server is down or fails. */
 async function find(route: string, id: string, signal: AbortSignal): Promise<typeof shown> {
+  const refusal = { cards: () => [heading(id, ...askForToken())] };
+  if (!hasToken()) return refusal;
+
   const response = await request(`/admin/v1/${route}`, {
     method: "POST",
     headers: { Authorization: `Bearer ${adminToken()}`, "Content-Type": "application/json" },
     body: JSON.stringify({ id, limit: 20, days: 30 }),
     signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
   });
-  if (response.status === 401 || response.status === 403) return { cards: () => [heading(id, ...askForToken())] };
+  if (response.status === 401 || response.status === 403) return refusal;
 
   const answer = await response.json();
   if (response.status >= 500) throw new Error(answer.detail);
@@ -217,7 +230,7 @@ export function startLookup(): void {
   sought.addEventListener("input", () => sought.value || search());
   addEventListener("hashchange", () => {
     lookUp();
-    found.focus({ preventScroll: true }); // the keyboard follows a link to its result
+    (found.hidden ? sought : found).focus({ preventScroll: true }); // the keyboard follows a link to its result
   });
   lookUp();
 }

@@ -67,7 +67,7 @@ function showRegions({ region, peers }: State): void {
 function showWindows({ times: [first], interval_s, judged_s }: State): void {
   const since = clock(first ? new Date(1000 * (first - interval_s)) : new Date());
   const windows = [`Banner: last ${judged_s} s`, `Figures: last ${interval_s} s`, `Plots and totals: since ${since}`];
-  byId("windows").textContent = windows.join(" · ");
+  byId("windows").textContent = [...windows, "Likes include saves and votes"].join(" · ");
 }
 
 function show(state: State): void {
