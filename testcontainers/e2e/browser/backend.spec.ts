@@ -54,7 +54,8 @@ test("the server entry makes every call", async ({ serve }, info) => {
   await expect.poll(() => likes.top(bob, "post", { counter: "❤️" }).catch(String)).toMatchObject([{ item_id: item.id }]);
   expect(await likes.top(undefined, "post", { counter: "❤️" })).toEqual([]);
   await likes.setItem(item, { topic: "a&b" });
-  expect(await likes.top(bob, "post", { counter: "❤️", window: "30d", owner_id: "ann", topic: "a&b" })).toHaveLength(1);
+  const filter = { counter: "❤️", window: "30d", owner_id: "ann", topic: "a&b" } as const;
+  await expect.poll(() => likes.top(bob, "post", filter)).toHaveLength(1); // it may follow the all-time list
   expect((await likes.history(bob, item, { counter: "❤️", days: 2 })).map((day) => day.count).sort()).toEqual([0, 1]);
   await expect(likes.history(undefined, item)).rejects.toMatchObject({ code: "not_found" });
   expect((await feed.next()).value.changes[0]).toMatchObject({ user_id: bob, owner_id: "ann", counter: "❤️" });
