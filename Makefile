@@ -87,7 +87,7 @@ bench-peers: ## tier 1 beside plain Postgres, Redis and PocketBase, 20 minutes; 
 	go run ./benchmarks/peers $(if $(SHORT),,-full)
 
 .PHONY: bench-steps
-bench-steps: ## the README's table and plot: what each tier buys beside the SQL service; 80 minutes
+bench-steps: ## the README's table and plot: what each tier buys beside the SQL service; 80 to 140 minutes
 	go run ./benchmarks/tiers -only '^steps' -length 15s -out benchmarks/results/steps
 
 .PHONY: bench-tiers

@@ -23,6 +23,7 @@ const (
 	failedLikesPercent     = "likes_failed_%"
 	failedFeedsPercent     = "feeds_failed_%"
 	countsOnlyFeedsPercent = "feeds_counts_only_%"
+	likeP99                = "like_P99_ms"
 	worstSecond            = "worst_second_median_ms"
 )
 

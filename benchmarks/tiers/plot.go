@@ -12,8 +12,6 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 	"gonum.org/v1/plot/vg/vgimg"
-
-	"likectl/benchmarks/harness/runner"
 )
 
 // The layout of the plot, which has a panel for each plotted figure.
@@ -89,7 +87,7 @@ func (s summary) addBar(p *plot.Plot, row int, system string, f figure) error {
 	text := "missing"
 	if c := s.measured(system, f); c != nil {
 		center = c.Median(f.of)
-		text = runner.Digits(center)
+		text = rounded(center)
 	}
 
 	bar, err := plotter.NewBarChart(plotter.Values{center}, barThickness)

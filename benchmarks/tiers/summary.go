@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"likectl/benchmarks/harness/runner"
@@ -23,8 +24,10 @@ var figures = []figure{
 	{"Likes a second if the disks are no limit", unlimitedLikes, runner.Rate, true},
 	{"Median of a feed, ms", feedsOn(stepDisk), runner.Extra(median), false},
 	{"P99 of a feed, ms", feedsOn(stepDisk), runner.P99, true},
-	{"In a burst: likes that fail, %", burst, runner.Extra(failedLikesPercent), true},
+	{"In a burst: P99 of a like, ms", burst, runner.Extra(likeP99), true},
 	{"In a burst: P99 of a feed, ms", burst, runner.P99, true},
+	{"In a burst: median feed of the worst second, ms", burst, runner.Extra(worstSecond), false},
+	{"In a burst: likes that fail, %", burst, runner.Extra(failedLikesPercent), false},
 	{"In a burst: feeds that fail, %", burst, runner.Extra(failedFeedsPercent), false},
 	{"In a burst: feeds without own likes, %", burst, runner.Extra(countsOnlyFeedsPercent), false},
 }
@@ -58,11 +61,11 @@ func (s summary) measured(system string, f figure) *runner.Case {
 // markdown returns one section with the medians of the rounds, and one with their ranges.
 func (s summary) markdown() string {
 	medians := s.table(func(c *runner.Case, of runner.Measure) string {
-		return runner.Digits(c.Median(of))
+		return rounded(c.Median(of))
 	})
 	ranges := s.table(func(c *runner.Case, of runner.Measure) string {
 		values := c.Series(of)
-		return runner.Digits(slices.Min(values)) + " to " + runner.Digits(slices.Max(values))
+		return rounded(slices.Min(values)) + " to " + rounded(slices.Max(values))
 	})
 	return fmt.Sprintf("\n## What each step buys\n\n%s\n## The ranges of the rounds\n\n%s", medians, ranges)
 }
@@ -86,6 +89,12 @@ func (s summary) table(cell func(*runner.Case, runner.Measure) string) string {
 		text += tableRow(f.title, cells)
 	}
 	return text
+}
+
+// rounded formats a figure with two significant digits, since the rounds differ by a tenth or more.
+func rounded(v float64) string {
+	short, _ := strconv.ParseFloat(fmt.Sprintf("%.2g", v), 64) // it parses its own output
+	return runner.Digits(short)
 }
 
 // heading returns a system's name as the manual writes it.

@@ -21,7 +21,7 @@ func TestTheStepsHaveATableAndAPlot(t *testing.T) {
 	o.out = filepath.Join(t.TempDir(), "report")
 	r := results{parts: selected(newLab(o).parts(), o.only)}
 	r.Cases = r.parts[0].cases
-	r.Cases[0].Samples = []runner.Sample{{Rate: 3000}, {Rate: 10}, {Rate: 20}}
+	r.Cases[0].Samples = []runner.Sample{{Rate: 3049}, {Rate: 10}, {Rate: 20.4}}
 	r.Cases[1].Missing = []string{"round 1: no server"}
 	require.NoError(t, r.publish(o))
 

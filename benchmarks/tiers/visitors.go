@@ -204,7 +204,7 @@ func visitSample(run load.Result) (got runner.Sample) {
 	got.P99 = millis(feedRequest, 99)
 	got.Set(median, got.P50)
 	got.Set("like_median_ms", millis(likeRequest, 50))
-	got.Set("like_P99_ms", millis(likeRequest, 99))
+	got.Set(likeP99, millis(likeRequest, 99))
 	addShortfalls(&got, run)
 	return got
 }
