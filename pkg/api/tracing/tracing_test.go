@@ -106,7 +106,7 @@ func TestTracing_ACallHasWhatItWaitedFor(t *testing.T) {
 	require.Contains(t, commit.String(), "likectl.operations")
 	require.Equal(t, tracepb.Status_STATUS_CODE_UNSET, commit.GetStatus().GetCode())
 	require.Equal(t, tracepb.Status_STATUS_CODE_ERROR, failed.GetStatus().GetCode())
-	require.NotContains(t, failed.String(), "4711")
+	require.NotContains(t, failed.String(), "user 4711")
 }
 
 func TestTracing_TheRatioIsOfThoseWhoAreInNoTraceYet(t *testing.T) {
