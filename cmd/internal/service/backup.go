@@ -67,7 +67,7 @@ func (b Backups) Source(ctx context.Context, noWait bool) backup.Source {
 	p, profileErr := profile.Read(ctx, b.databases.Tables()[0])
 	return backup.Source{
 		Tier: b.databases.Config.Tier, Databases: b.databases.Tables(), Registers: b.databases.Stores.Registers, Slots: b.settledSlots,
-		IDs: p.IDs, Counters: p.Counters, Policy: p.Policy, Guards: p.Guards, Limit: b.limit(ctx),
+		IDs: p.IDs, Counters: p.Counters, Policy: p.Policy, Features: p.Features, Guards: p.Guards, Limit: b.limit(ctx),
 		Votes: backup.Votes{Groups: b.tier.Rules().Groups, Log: b.databases.Stores.Log, Flush: b.tier.Flush},
 		// profileErr is reported in the backup stream.
 		CatchUp: func(ctx context.Context) error { return cmp.Or(profileErr, catchUp(ctx)) },

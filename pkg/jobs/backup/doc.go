@@ -20,8 +20,8 @@
 //	{"sha256":"9d2e…"}
 //
 // The first line is the header. A release reads all earlier versions, and refuses an unknown one. With text ids, the
-// member text_ids has their kinds and normal forms. The members counters and policy are those of the store's profile,
-// and identity is present if the store was given a new one.
+// member text_ids has their kinds and normal forms. The members counters, policy, features and guards are those of the
+// store's profile, and identity is present if the store was given a new one.
 //
 // Each table has one line of JSON, and then one line of tab-separated values for each row, in no particular order. The
 // last line has the SHA-256 of all text before it, or {"error":"…"} if the writer failed. The tables come in this

@@ -71,6 +71,7 @@ type Header struct {
 	IDs       ids.Text                  `json:"text_ids,omitzero"`
 	Counters  profile.Counters          `json:"counters,omitempty"`
 	Policy    profile.Policy            `json:"policy,omitzero"`
+	Features  *profile.Features         `json:"features,omitempty"`
 	Guards    profile.Guards            `json:"guards,omitempty"`
 	// Identity is set if the store has been given a new one. Otherwise it follows from HashKey.
 	Identity string `json:"identity,omitempty"`

@@ -34,9 +34,10 @@ type Source struct {
 	Votes     Votes
 	// IDs says which ids are text and how they are normalized.
 	IDs ids.Text
-	// Counters, Policy and Guards are those of the store's profile.
+	// Counters, Policy, Features and Guards are those of the store's profile.
 	Counters profile.Counters
 	Policy   profile.Policy
+	Features *profile.Features
 	Guards   profile.Guards
 	// Limit is the time within which the backup must finish.
 	Limit forecast.Limit
@@ -89,7 +90,10 @@ func (s Source) write(ctx context.Context, e *encoder) error {
 }
 
 func (s Source) header(ctx context.Context) (Header, error) {
-	h := Header{Format: formatName, Version: catalogFirst, CreatedAt: time.Now().UTC(), Tier: s.Tier, IDs: s.IDs, Counters: s.Counters, Policy: s.Policy, Guards: s.Guards}
+	h := Header{
+		Format: formatName, Version: catalogFirst, CreatedAt: time.Now().UTC(), Tier: s.Tier,
+		IDs: s.IDs, Counters: s.Counters, Policy: s.Policy, Features: s.Features, Guards: s.Guards,
+	}
 	if s.Registers != nil {
 		h.Version = edgesFirst
 	}

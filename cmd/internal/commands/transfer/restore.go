@@ -173,7 +173,7 @@ func checkBackup(ctx context.Context, in io.Reader, errOut io.Writer, path strin
 
 // requireRules fails if cfg lacks a protection of the backup's service. Its counters alone are simply taken over.
 func requireRules(cfg config.Config, h backup.Header) error {
-	rules := stored.Rules{Counters: h.Counters, Policy: h.Policy, Guards: h.Guards}
+	rules := stored.Rules{Counters: h.Counters, Policy: h.Policy, Features: h.Features, Guards: h.Guards}
 	if slices.Equal(cfg.Missing(rules), []string{"counters"}) {
 		return nil
 	}
