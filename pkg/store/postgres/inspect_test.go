@@ -68,7 +68,7 @@ func TestInspectorSeesWhatIsThere(t *testing.T) {
 	require.NoError(t, found.Schema)
 	require.True(t, found.ReadOnly)
 	require.Equal(t, 9, found.Connections)
-	require.Equal(t, 1, found.Others)
+	require.Zero(t, found.Others, "a session in another database does not count towards this one's limit")
 	require.Positive(t, found.Longest)
 	counters, edges := found.Tables[1], found.Tables[2]
 	require.Equal(t, "counters", counters.Name)
@@ -79,6 +79,12 @@ func TestInspectorSeesWhatIsThere(t *testing.T) {
 	require.Positive(t, edges.Bytes)
 	require.Positive(t, edges.Age)
 	require.InDelta(t, 50, edges.Live, 5)
+
+	_, err = other.Exec(t.Context(), "alter role current_user connection limit 7")
+	require.NoError(t, err)
+	found = inspect(t, dsn)
+	require.Equal(t, 7, found.Connections)
+	require.Equal(t, 1, found.Others, "it does count towards its role's limit")
 
 	_, err = postgres.Inspect(t.Context(), config("postgres://u:hunter2@127.0.0.1:1/x"))
 	require.ErrorContains(t, err, "127.0.0.1:1")
