@@ -124,7 +124,7 @@ func TestASpoolThatWasLeftBehindIsReported(t *testing.T) {
 
 	require.NoError(t, leaving.Kill())
 	s.sql(twoDaysPass)
-	s.run(0, "migrate", "evict", name, "--execute")
+	require.Contains(t, s.run(0, "migrate", "evict", name, "--execute"), name+" was evicted")
 	require.NotContains(t, s.run(0, "backup", file), name)
 }
 

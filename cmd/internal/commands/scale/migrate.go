@@ -199,6 +199,10 @@ func runMigrate(ctx context.Context, w, errOut io.Writer, o migrateOptions) (err
 		_, err = fmt.Fprintf(errOut, "Nothing was changed. Add --execute to %s.\n", q.Action)
 		return err
 	}
+	if q.Action == migrate.ActionEvict {
+		_, err = fmt.Fprintf(errOut, "Instance %s was evicted. Nothing waits for it any more.\n", q.Instance)
+		return err
+	}
 	return migrationOutcome(q, goal, &s)
 }
 
@@ -242,7 +246,7 @@ func interruption(alone bool) error {
 func migrationOutcome(q migrate.Request, goal migrate.Goal, s *migrate.Status) error {
 	r := &s.Record
 	switch v := r.Verified; {
-	case q.Action == migrate.ActionPause || q.Action == migrate.ActionResume || q.Action == migrate.ActionEvict || q.Action == migrate.ActionRollback:
+	case q.Action == migrate.ActionPause || q.Action == migrate.ActionResume || q.Action == migrate.ActionRollback:
 		return nil
 	case r.Active() && v != nil && v.Left() > 0 && (q.Action == migrate.ActionVerify || r.Goal != goal):
 		return cli.WithCode(cli.Difference, fmt.Errorf("verification found %s, and tier %d keeps serving; correct that with `likectl migrate verify --repair --execute`",
