@@ -135,7 +135,8 @@ export class Entry {
         const on = !this.isOn(counter);
         if (on && this.locked)
             return;
-        const decided = on ? [...this.#rivals(counter), counter] : [counter];
+        const group = [...this.#rivals(counter), counter];
+        const decided = on ? group : [counter];
         const now = Date.now();
         for (const name of decided) {
             this.#wanted.set(name, on && name === counter);
@@ -143,7 +144,7 @@ export class Entry {
         }
         this.host.clicked(this, decided, now);
         this.#flushToken = undefined;
-        for (const name of [counter, ...this.#rivals(counter)])
+        for (const name of group)
             this.#failures.delete(name);
         this.render();
         if (!this.#sending)

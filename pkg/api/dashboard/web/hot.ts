@@ -1,6 +1,6 @@
 import { byId, el, fill, format, get, link, table } from "./page";
 import type { State } from "./state";
-import { adminToken, hasToken, setAdminToken, tokenCommand } from "./token";
+import { adminToken, tokenIsWellFormed, setAdminToken, tokenCommand } from "./token";
 
 // These types match those of pkg/api/adminapi.
 interface Ranked {
@@ -110,7 +110,7 @@ function askForToken(why: string): void {
 export async function showHotItems(state: State): Promise<void> {
   const token = adminToken();
   if (!token) return askForToken("Item ids are shown only to administrators.");
-  if (!hasToken()) return askForToken("This is not a token.");
+  if (!tokenIsWellFormed()) return askForToken("This is not a token.");
 
   try {
     await showLists(state.tier, { Authorization: `Bearer ${token}` });

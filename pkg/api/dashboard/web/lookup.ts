@@ -1,6 +1,6 @@
 import { type Day, historyCard } from "./history";
 import { byId, clock, el, fill, format, formatTime, fragment, link, replaceFragment, request, table } from "./page";
-import { adminToken, hasToken, setAdminToken, tokenCommand } from "./token";
+import { adminToken, tokenIsWellFormed, setAdminToken, tokenCommand } from "./token";
 
 // These types match those of pkg/jobs/moderation.
 interface Key {
@@ -155,7 +155,7 @@ function draw(): void {
 /** Throws if the server is down or fails. */
 async function find(route: string, id: string, signal: AbortSignal): Promise<typeof shown> {
   const refusal = { cards: () => [heading(id, ...askForToken())] };
-  if (!hasToken()) return refusal;
+  if (!tokenIsWellFormed()) return refusal;
 
   const response = await request(`/admin/v1/${route}`, {
     method: "POST",

@@ -5,7 +5,7 @@ export const adminToken = () => sessionStorage.getItem("token") ?? "";
 export const setAdminToken = (token: string) => sessionStorage.setItem("token", token.trim());
 
 /** Other text cannot be sent in a header, and would look like an outage. */
-export const hasToken = () => /^[\w.-]+$/.test(adminToken());
+export const tokenIsWellFormed = () => /^[\w.-]+$/.test(adminToken());
 
 function takeLinkedToken(): void {
   const linked = fragment();
