@@ -30,11 +30,18 @@ type failure struct {
 	err error
 }
 
-// recordCacheError remembers that recents may have missed operations. The error may be nil.
-func (s *Service) recordCacheError(err error) {
+// askCacheTwice repeats a request that fails. If it fails again, recents may have missed operations, and lenient reads
+// distrust them for the rest of a backlog. One failure is not enough for that, since even a healthy cache sometimes misses
+// its short timeout.
+func (s *Service) askCacheTwice(ask func() error) error {
+	if ask() == nil {
+		return nil
+	}
+	err := ask()
 	if err != nil {
 		s.cacheFailure.Store(&failure{time.Now(), err})
 	}
+	return err
 }
 
 // recentOp is a recent operation, shared with other instances through the cache.
@@ -90,10 +97,14 @@ func (s *Service) writeRecents(ctx context.Context, _ int, ops []recentOp, _ []s
 		keys[i], values[i] = op.edge, op.value
 	}
 
-	errs := make([]error, len(ops))
+	var failed int
 	began := time.Now()
-	_, failed := sharedcache.Ask(ctx, s.CacheBreaker, errs, func(ctx context.Context) { s.Recents.Note(ctx, keys, values, errs) })
-	s.recordCacheError(cmp.Or(errs...))
+	_ = s.askCacheTwice(func() error {
+		errs := make([]error, len(ops))
+		_, failed = sharedcache.Ask(ctx, s.CacheBreaker, errs, func(ctx context.Context) { s.Recents.Note(ctx, keys, values, errs) })
+		return cmp.Or(errs...)
+	})
+
 	if s.hooks.Noted != nil {
 		s.hooks.Noted(len(ops), failed, time.Since(began))
 	}

@@ -93,11 +93,13 @@ func (s *Service) watch(ctx context.Context) {
 
 func (s *Service) look(ctx context.Context) {
 	var all []store.Heartbeat
-	err := s.CacheBreaker.Do(ctx, func(ctx context.Context) (err error) {
-		all, err = s.Heartbeats.Heartbeats(ctx)
-		return err
+	err := s.askCacheTwice(func() error {
+		return s.CacheBreaker.Do(ctx, func(ctx context.Context) (err error) {
+			all, err = s.Heartbeats.Heartbeats(ctx)
+			return err
+		})
 	})
-	s.recordCacheError(err)
+
 	s.followGenerations(all)
 	for _, b := range all {
 		if b.Database < 0 || b.Database >= len(s.heartbeats) || b.Partition < 0 || b.Partition > s.parts {
