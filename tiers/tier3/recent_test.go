@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -34,8 +34,11 @@ func (r slowRecents) Note(ctx context.Context, keys []store.CacheKey, values []s
 	}
 }
 
+// tableOfHeartbeats renames the interface, whose field would otherwise clash with its method Heartbeats.
+type tableOfHeartbeats interface{ store.Heartbeats }
+
 type slowHeartbeatReads struct {
-	heartbeats
+	tableOfHeartbeats
 	left *timeouts
 }
 
@@ -43,7 +46,7 @@ func (h slowHeartbeatReads) Heartbeats(ctx context.Context) ([]store.Heartbeat, 
 	if h.left.next() {
 		return nil, simtest.Down("the cache")
 	}
-	return h.heartbeats.Heartbeats(ctx)
+	return h.tableOfHeartbeats.Heartbeats(ctx)
 }
 
 func TestOneTimeoutOfTheCacheDoesNotHideOwnLikesInABacklog(t *testing.T) {
@@ -62,7 +65,7 @@ func TestOneTimeoutOfTheCacheDoesNotHideOwnLikesInABacklog(t *testing.T) {
 			var writes, polls timeouts
 			slowCache := func(b *tier3.Backends, _ *tier3.Own) {
 				b.Recents = slowRecents{b.Recents, &writes}
-				b.Heartbeats = slowHeartbeatReads{b.Heartbeats.(heartbeats), &polls}
+				b.Heartbeats = slowHeartbeatReads{b.Heartbeats, &polls}
 			}
 
 			onBench(t, false, func(t *testing.T, b *bench) {
@@ -78,7 +81,7 @@ func TestOneTimeoutOfTheCacheDoesNotHideOwnLikesInABacklog(t *testing.T) {
 
 				bystander := edgeOf(1, 2)
 				own := b.Has(likes.Lenient(t.Context()), bystander.Counter, bystander.User, []likes.Item{bystander.Item}, nil)[0]
-				assert.Equal(t, c.unknown, own.Err != nil, "%v", own.Err)
+				require.Equal(t, c.unknown, own.Err != nil, "%v", own.Err)
 			}, slowCache)
 		})
 	}

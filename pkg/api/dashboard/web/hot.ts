@@ -1,6 +1,6 @@
 import { byId, el, fill, format, get, link, table } from "./page";
 import type { State } from "./state";
-import { adminToken, tokenIsWellFormed, setAdminToken, tokenCommand } from "./token";
+import { adminToken, setAdminToken, tokenCommand, tokenIsWellFormed } from "./token";
 
 // These types match those of pkg/api/adminapi.
 interface Ranked {

@@ -1,6 +1,6 @@
 import { type Day, historyCard } from "./history";
 import { byId, clock, el, fill, format, formatTime, fragment, link, replaceFragment, request, table } from "./page";
-import { adminToken, tokenIsWellFormed, setAdminToken, tokenCommand } from "./token";
+import { adminToken, setAdminToken, tokenCommand, tokenIsWellFormed } from "./token";
 
 // These types match those of pkg/jobs/moderation.
 interface Key {
