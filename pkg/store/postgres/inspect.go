@@ -32,8 +32,8 @@ type Inspection struct {
 	Durability []Finding
 	// ReadOnly means that the server is a standby or rejects writes by default.
 	ReadOnly bool
-	// Connections is the limit that leaves this role the fewest connections to this database. Others is the number of
-	// connections that other roles and databases have open, and that count towards that limit.
+	// Connections is the total number of connections that this role may have to this database. Others is how many of
+	// them it cannot have now, because of the sessions of other roles and databases.
 	Connections, Others int
 	// Standbys is the value of synchronous_standby_names. Replicas is the number of connected replicas, and Synchronous
 	// is how many of them are synchronous.
@@ -96,23 +96,20 @@ type TableHealth struct {
 }
 
 const (
-	// connectionsSQL finds the limit that leaves the fewest connections: the server's, the role's or the database's. Each
-	// counts only its own sessions.
+	// connectionsSQL combines the limits of the server, the role and the database. Each counts only its own sessions.
 	connectionsSQL = `
 with others as (
 	select usename = current_user as same_role, datname = current_database() as same_database
 	from pg_stat_activity
 	where coalesce(backend_type, 'client backend') = 'client backend'
 		and datname is not null and not (usename = current_user and datname = current_database()))
-select allowed, used from (values
+select min(allowed), min(allowed) - min(allowed - used) from (values
 	(current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
 		- coalesce(current_setting('reserved_connections', true)::int, 0), (select count(*) from others)),
 	((select rolconnlimit from pg_roles where rolname = current_user), (select count(*) from others where same_role)),
 	((select datconnlimit from pg_database where datname = current_database()), (select count(*) from others where same_database))
 ) limits (allowed, used)
-where allowed >= 0
-order by allowed - used
-limit 1`
+where allowed >= 0`
 	serverSQL = `
 select current_setting('server_version'),
 	pg_is_in_recovery() or (select reset_val from pg_settings where name = 'default_transaction_read_only') = 'on',

@@ -86,6 +86,14 @@ func TestInspectorSeesWhatIsThere(t *testing.T) {
 	require.Equal(t, 7, found.Connections)
 	require.Equal(t, 1, found.Others, "it does count towards its role's limit")
 
+	_, err = other.Exec(t.Context(), "alter role current_user connection limit 10")
+	require.NoError(t, err)
+	connect(t, server.DSN("postgres"))
+	connect(t, server.DSN("postgres"))
+	found = inspect(t, dsn)
+	require.Equal(t, 9, found.Connections, "the lowest limit holds, although the role's has less room")
+	require.Equal(t, 7, found.Connections-found.Others)
+
 	_, err = postgres.Inspect(t.Context(), config("postgres://u:hunter2@127.0.0.1:1/x"))
 	require.ErrorContains(t, err, "127.0.0.1:1")
 	require.NotContains(t, err.Error(), "hunter2")
