@@ -13,6 +13,7 @@ import (
 
 	"likectl/cmd/internal/cli"
 	"likectl/cmd/internal/commands"
+	_ "likectl/pkg/base/killpoint/trigger" // for crash tests
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"

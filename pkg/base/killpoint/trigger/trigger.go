@@ -1,6 +1,6 @@
 //go:build killpoints
 
-package killpoint
+package trigger
 
 import (
 	"os"
@@ -8,12 +8,16 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+
+	"likectl/pkg/base/killpoint"
 )
 
 var (
 	name, after = parse(os.Getenv("LIKECTL_TEST_KILL"))
 	passed      atomic.Int64
 )
+
+func init() { killpoint.Reached = reached }
 
 func parse(text string) (name string, after int64) {
 	at := strings.LastIndexByte(text, ':') // the name may contain colons too
@@ -25,8 +29,8 @@ func parse(text string) (name string, after int64) {
 	return name, after
 }
 
-// Here marks a crash point, and kills the process if that point is selected.
-func Here(place string) {
+// reached kills the process if the point is selected.
+func reached(place string) {
 	if place == name && passed.Add(1) == after {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		select {} // block until the signal arrives
