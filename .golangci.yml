@@ -2,7 +2,7 @@
 version: "2"
 
 run:
-  timeout: 1h # in make test-all it has the processor time that the suites leave
+  timeout: 1h # the first run compiles every package
   tests: true
 
 issues:

@@ -78,6 +78,10 @@ test: ## the quick tests, all tiers embedded and, with Docker, on real servers. 
 test-all: ## every check; installs what it needs (Debian, root, Go). PARTS="race lint" runs only those, SINCE=main what a change affects
 	SINCE='$(SINCE)' testcontainers/scripts/test.sh $(PARTS)
 
+.PHONY: test-again
+test-again: ## after a red test-all or .ci/run: the parts that have not passed, and what the changes since then affect
+	testcontainers/scripts/test.sh --again
+
 .PHONY: nightly
 nightly: ## the long and random runs; SHARD=name runs one of at most 30 minutes, SHARD=--list names them
 	testcontainers/scripts/nightly.sh $(SHARD)

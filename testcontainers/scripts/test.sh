@@ -1,27 +1,33 @@
 #!/bin/bash
 # Runs the checks. On Debian, as root, it installs what they need.
 #   test.sh [PART...]        default: all parts, for `make test-all`. With SINCE=COMMIT, only what the changes since then can affect
+#   test.sh --again          all parts, but of those that have passed only what the changes since then can affect
+#   test.sh --static         formatting, the linters and the type checkers. Meanwhile it installs what the other parts need
 #   test.sh --first          the parts of `make test`. Unless CI is set, it skips what needs root or Docker where they are missing
 #   test.sh --rest           all other parts
+# The static checks come first, and a failure there ends the run.
 # After everything is installed, two lanes run side by side. Fleets come after them: they judge modes and
 # timeouts, so only light or low-priority work runs beside them. More at once is no faster on two cores, and makes
 # backends look down.
-# A failed part does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
+# A failed test does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
+# A part's CPU time leaves out the servers in containers.
 # New packages and tests are found without a change here. Logs are kept in .cache/test.
 set -uo pipefail
 source "$(dirname "$0")/env.sh"
 export RAPID_SEED=${RAPID_SEED:-1} RAPID_CHECKS=${RAPID_CHECKS:-40}
 export GOGC=${GOGC:-400} # the compiler, the linker and the tests have small heaps, and would collect them all the time
 stage=all
-case ${1:-} in --first | --rest) stage=${1#--}; shift ;; esac
+case ${1:-} in --again | --static | --first | --rest) stage=${1#--}; shift ;; esac
+static_parts=" typescript modules lint "
 first_parts=" units allocations embedded conformance migration "
-if [ $stage != first ]; then # `make test` compiles little besides what `make build` has compiled
-  compile_faster
-  export CI=true
-fi
+[ $stage = first ] || export CI=true
+# In CI the linter and all stages share one build. Elsewhere `make test` shares that of `make build`.
+[ -z "${CI:-}" ] || compile_faster
 logs=.cache/test
+passed=.cache/passed # has a file for each part that has passed, with the commit
+commit=$(git rev-parse HEAD)
 [ $stage = rest ] || rm -rf "$logs"
-mkdir -p "$logs"; : >"$work/parts"
+mkdir -p "$logs" "$passed"; : >"$work/parts"
 wanted=" $* "
 
 finish() {
@@ -32,39 +38,63 @@ finish() {
   local name; for name in $(awk '/FAILED/ { print $1 }' "$work/parts"); do # the report knows only Go's tests
     [ -e "$logs/$name.json" ] || { printf '\n--- FAILED: %s\n' "$name"; tail -n 60 "$logs/$name.log"; }
   done
-  printf '\n%-14s %8s  %s\n' part seconds result
+  printf '\n%-14s %8s %8s  %s\n' part seconds CPU result
   cat "$work/parts"
-  printf '%-14s %8d  %s\n' total $SECONDS "$([ $code = 0 ] && echo ok || echo FAILED)"
+  printf '%-14s %8d %8s  %s\n' total $SECONDS '' "$([ $code = 0 ] && echo ok || echo FAILED)"
   ! grep -q skipped "$work/parts" || printf '\nSkipped, because no Docker engine answers this user: tiers 1 to 4 and a migration on real servers.\n'
   [ $stage != first ] || echo '`make test-all` adds outages, crashes, the race detector, the browser, the manual and the linters.'
+  [ $code = 0 ] || [ $stage = first ] || echo '`make test-again` runs only the parts that have not passed, and what your changes affect.'
   clean_up
 }
 trap finish EXIT
 trap 'exit 130' INT TERM
 
 step() { # NAME COMMAND...: its output is shown when it ends, so that lanes do not mix theirs
-  local name=$1 begun=$SECONDS result=ok; shift
+  local name=$1 result=ok TIMEFORMAT='%0R %0U %0S' seconds user system; shift
   echo "--- $name begins; see $logs/$name.log"
-  "$@" >"$logs/$name.log" 2>&1 </dev/null || result=FAILED
-  printf '%-14s %8d  %s\n' "$name" $((SECONDS - begun)) $result >>"$work/parts"
+  { time ("$@") >"$logs/$name.log" 2>&1 </dev/null; } 2>"$work/$name.time" || result=FAILED
+  read -r seconds user system <"$work/$name.time"
+  printf '%-14s %8d %8d  %s\n' "$name" "$seconds" $((user + system)) $result >>"$work/parts"
   { printf '\n=== %s: %s\n' "$name" $result; cat "$logs/$name.log"; } >"$work/$name.out"
   flock "$work/parts" cat "$work/$name.out"
   [ $result = ok ]
 }
 wants() {
   case $stage in
+    static) [[ $static_parts == *" $1 "* ]] ;;
     first) [[ $first_parts == *" $1 "* ]] ;;
-    rest) [[ $first_parts != *" $1 "* ]] ;;
-    all) [[ $wanted == "  " || $wanted == *" $1 "* ]] ;;
+    rest) [[ $static_parts$first_parts != *" $1 "* ]] ;;
+    all | again) [[ $wanted == "  " || $wanted == *" $1 "* ]] ;;
   esac
 }
-skip() { mkdir "$work/$1.taken"; printf '%-14s %8s  %s\n' "$1" - skipped >>"$work/parts"; }
-part() { ! { wants "$1" && mkdir "$work/$1.taken" 2>/dev/null; } || step "$@"; } # runs in the first lane that reaches it
+skip() { mkdir "$work/$1.taken"; printf '%-14s %8s %8s  %s\n' "$1" - - skipped >>"$work/parts"; }
+part() { # NAME COMMAND...: runs in the first lane that reaches it
+  wants "$1" && mkdir "$work/$1.taken" 2>/dev/null || return 0
+  local since=${SINCE:-}
+  [ $stage != again ] || since=$(cat "$passed/$1" 2>/dev/null)
+  rm -f "$passed/$1"
+  step "$1" if_changed "${@:2}" || return
+  [ -n "${SINCE:-}" ] || [ -z "${CI:-}" ] || echo "$commit" >"$passed/$1" # otherwise tests may have been left out
+}
+if_changed() { # COMMAND...: runs it with $affected, unless nothing has changed after the commit $since
+  local affected=all
+  [ -z "$since" ] || affected=$(affected_since "$since") || return
+  if [ -n "$affected" ]; then "$@"; else echo "nothing has changed"; fi
+}
+affected_since() ( # COMMIT: is worked out once for all parts
+  list=$work/affected-${1//\//-}
+  exec 9>"$list.lock" && flock 9
+  [ -e "$list" ] || { testcontainers/scripts/affected.sh "$1" >"$list.new" && mv "$list.new" "$list"; } && cat "$list"
+)
+is_affected() { [ "$affected" = all ] || grep -qxF "$1" <<<"$affected"; }
+product() { if is_affected product; then "$@"; else echo "the product is not affected"; fi; }
 lane() { set -m; "$@" & set +m; } # a process group of its own, which finish can end
 failed() { grep -q FAILED "$work/parts"; }
 
 tests() { # NAME FLAG... PACKAGE...: go test, with a report of what fails
-  local name=$1; shift
+  local name=$1 word words=(); shift
+  for word; do [[ $word == likectl/* ]] && ! is_affected "$word" || words+=("$word"); done
+  set -- "${words[@]}"
   [[ ${!#} == likectl/* ]] || { echo "no package is affected"; return; }
   # One package runs at a time, while the next is linked.
   go test -json -count=1 -vet=off -timeout 30m -p 2 -exec "flock -o $work/$name.running" "$@" | tee "$logs/$name.json" | "$work/report"
@@ -77,12 +107,6 @@ contending+='|^Test(ALargeItemIsRepaired|ARecountDoesNotSpan|ListsSkipUnlikes|On
 imports=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | sort -r) || exit
 pick() { grep -E "$1" <<<"$2"; }
 omit() { grep -vxF "$1" <<<"$2"; }
-affected=product
-if [ -n "${SINCE:-}" ]; then
-  affected=$(testcontainers/scripts/affected.sh "$SINCE") || exit
-  imports=$(awk 'NR == FNR { affected[$1]; next } $1 in affected' <(echo "$affected") - <<<"$imports")
-fi
-product() { if grep -qx product <<<"$affected"; then "$@"; else echo "the product is not affected"; fi; }
 tested=$(cut -d' ' -f1 <<<"$imports")
 fleets=$(pick '^likectl/testcontainers/e2e/balancetest$' "$tested")
 drills=$(pick '^likectl/testcontainers/e2e/drilltest$' "$tested")
@@ -102,24 +126,19 @@ embedded='^Test(EmbeddedConformance|Scripts|AFolderMigratesWhole)$' embedding=$(
 allocations='_Allocates(Little|Nothing)$' allocating=$(pick '^likectl/pkg/api/(httpapi|versiontoken)$' "$tested")
 migration='^TestSQLiteToPostgresAndBack$' migrating=$(pick '^likectl/testcontainers/e2e/migratetest$' "$tested")
 
-# Compiling beside the tests would take their processor time, so the first parts are compiled before they start, and the
-# spare lane compiles the later ones. A run of some parts compiles what they need as it goes.
-ahead() { [ "$wanted${SINCE:-}" != "  " ] || "$@" >/dev/null; }
-compile() { # PACKAGE...
-  go build -o "$work/report" ./testcontainers/tools/report && make -s build && cp bin/likectl "$LIKECTL_TEST_BIN" &&
-    ahead go list -export -deps -test "$@"
-}
-compile_later() { # the tests report what does not compile
-  local killing=$LIKECTL_TEST_BIN/likectl-killpoints
-  ahead go list -export -deps -test $commands $others $migrations $fleets $drills
-  ahead flock "$killing.lock" go build -tags killpoints -o "$killing" ./cmd/likectl # the lock is tiertest.Build's
+# Compiling beside the tests would take their processor time, so they are compiled before they start, by the linter or here.
+# A run of some parts compiles what they need as it goes.
+ahead() { [ "$wanted${SINCE:-}" != "  " ] || [ $stage = again ] || "$@" >/dev/null; }
+compile() { # [PACKAGE...]
+  go build -o "$work/report" ./testcontainers/tools/report && make -s build && cp bin/likectl "$LIKECTL_TEST_BIN" || return
+  [ $# = 0 ] || ahead go list -export -deps -test "$@"
 }
 # The race detector needs everything compiled again, so its tests come last.
 compile_raced() { ahead flock "$work/raced" go list -export -deps -test "${race[@]}" $logged $stores $units; }
-install() { # one after the other: all use apt
+install() { # one after the other: all use apt. The static checks need only the first
+  step chromium testcontainers/scripts/browser.sh install && part typescript testcontainers/scripts/browser.sh check || return
   step images testcontainers/images/setup.sh
   step tools testcontainers/scripts/tools.sh
-  step chromium testcontainers/scripts/browser.sh install
 }
 
 # Both lanes work through these lists, so they end together. The long parts come first.
@@ -145,15 +164,11 @@ suites() {
 # A lane for work that needs only the processor, and gets it while the others wait. Linux shares it out by session first,
 # so without a session of its own the lane would compete with the servers however nice it was.
 nice_lane() { # NICENESS FUNCTION
-  local known; known=$(declare -p stage first_parts work logs wanted race logged stores units migrations commands others fleets drills simulations simulated allocations; declare -f)
+  local known; known=$(declare -p stage static_parts first_parts work logs passed commit wanted race logged stores units migrations commands others fleets drills simulations simulated allocations; declare -f)
   setsid nice -n "$1" bash -uo pipefail -c "$known; { echo $1 >/proc/self/autogroup; } 2>/dev/null; $2" &
 }
 spare() {
-  compile_later
   compile_raced
-  part modules go mod tidy -diff
-  part lint env GOGC=200 make -s lint # includes go vet, and has a large heap
-  part typescript testcontainers/scripts/browser.sh check
   part api testcontainers/e2e/released/api.sh
   part alerts testcontainers/scripts/alerts.sh
   part simulations tests simulations -run "$simulations" $simulated
@@ -162,6 +177,14 @@ spare() {
 unit_tests() { part units tests units "${race[@]}" -exec env -skip "$simulations|$allocations" $units; }
 
 has_docker() { timeout 20 docker version >/dev/null 2>&1 || { can_install && testcontainers/images/engine.sh; }; }
+
+run_static() {
+  step packages system_packages || exit
+  lane install
+  part modules go mod tidy -diff && part lint env GOGC=200 make -s lint # includes gofmt and go vet, and has a large heap
+  wait # an installation that is ended halfway would break the next one
+  ! failed || exit
+}
 
 run_first() {
   [ -n "${CI:-}" ] || race=() # the detector would compile everything again
@@ -183,12 +206,8 @@ run_first() {
   wait
 }
 
-run_all() {
-  step packages system_packages || exit
-  lane install
-  step compile compile $logged $stores
-  wait
-  ! failed || exit
+run_rest() {
+  step compile compile || exit
   store_in_memory
   nice_lane 19 spare
   lane suites; local first=$!
@@ -201,6 +220,9 @@ run_all() {
   wait
 }
 
-if [ $stage = first ]; then run_first; else run_all; fi
+case $stage in
+  static | first | rest) run_$stage ;;
+  *) run_static; run_rest ;;
+esac
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done
 ! failed
