@@ -86,28 +86,42 @@ func Main(m *testing.M, leakOptions ...goleak.Option) {
 			goleak.IgnoreAnyFunction("net/http.(*persistConn).readLoop"),
 			goleak.IgnoreAnyFunction("net/http.(*persistConn).writeLoop"))
 	}
+
+	code := Tests{m}.Run()
+	if code == 0 {
+		if err := goleak.Find(leakOptions...); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			code = 1
+		}
+	}
+	os.Exit(code)
+}
+
+// Tests lets a package share servers although another library provides its TestMain.
+type Tests struct{ M *testing.M }
+
+// Run runs the tests, removes the servers, and returns the exit code.
+func (t Tests) Run() int {
 	sharing.mu.Lock()
 	sharing.main = true
 	sharing.mu.Unlock()
+
 	interrupt := make(chan os.Signal, 1)
 	signal.Notify(interrupt, os.Interrupt, syscall.SIGTERM)
 	done := make(chan int, 1)
-	go func() { done <- m.Run() }()
+	go func() { done <- t.M.Run() }()
 	code := 130
 	select {
 	case code = <-done:
 	case <-interrupt:
 	}
 	signal.Stop(interrupt)
-	err := live.removeAll(code == 0)
-	if code == 0 {
-		err = errors.Join(err, goleak.Find(leakOptions...))
-	}
-	if err != nil {
+
+	if err := live.removeAll(code == 0); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		code = max(code, 1)
+		return max(code, 1)
 	}
-	os.Exit(code)
+	return code
 }
 
 // server is what every backend type embeds.

@@ -13,7 +13,7 @@ import (
 func TestRules_AWithdrawnCanaryLeavesNone(t *testing.T) {
 	t.Parallel()
 	const counters = "counters: {heart: {id: 10, kind: set}, star: {id: 11, kind: set}}"
-	s, file := onPostgres(t, "", containers.StartPostgres(t).Database(t), textIDs+counters)
+	s, file := onPostgres(t, "", containers.SharedPostgres(t).Database(t), textIDs+counters)
 	s.start()
 	s.writeFile("both.csv", "user_id,item_type,item_id,counter\nann,post,a,heart\nann,post,a,star\nbob,post,b,star\n")
 	s.run("import", "both.csv")

@@ -123,7 +123,7 @@ func (s *service) startBare(serve *exec.Cmd) {
 
 func TestAServiceWithoutAFileLeavesSQLite(t *testing.T) {
 	t.Parallel()
-	dsn := containers.StartPostgres(t).Database(t)
+	dsn := containers.SharedPostgres(t).Database(t)
 	s := newService(t, 1)
 	s.writeFile("likes.csv", "user_id,item_type,item_id\n1,post,5\n")
 	s.bare("import", "likes.csv", "--create")

@@ -19,7 +19,7 @@ func TestAFolderThatServesPostgres(t *testing.T) {
 	t.Parallel()
 	s := newService(t, 1)
 	s.leaveSQLite()
-	s.writeFile("walk.yaml", strings.Replace(walkConfig, "embedded: true", fmt.Sprintf("postgres: {dsn: %q}", containers.StartPostgres(t).DSN("postgres")), 1))
+	s.writeFile("walk.yaml", strings.Replace(walkConfig, "embedded: true", fmt.Sprintf("postgres: {dsn: %q}", containers.SharedPostgres(t).Database(t)), 1))
 	s.run("schema", "up")
 
 	t.Run("commands go to its server", func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestTwoStoresOnOneRedis(t *testing.T) {
 	t.Parallel()
 	on, _ := newService(t, 2).newRedis()
 	first, second := newService(t, 2), newService(t, 2)
-	pg := containers.StartPostgres(t)
+	pg := containers.SharedPostgres(t)
 	for _, s := range []*service{first, second} {
 		s.writeFile("walk.yaml", fmt.Sprintf("{postgres: {dsn: %q}, redis: {addrs: [%q], timeout: 5s}, limits: {enabled: false}}", pg.Database(t), on.redis.Addr()))
 		s.run("schema", "up")

@@ -241,7 +241,7 @@ func TestATrialFolderMovesToPostgres(t *testing.T) {
 	s.start()
 	s.like("ann", "a")
 	s.like("bob", "a")
-	dsn := containers.StartPostgres(t).Database(t)
+	dsn := containers.SharedPostgres(t).Database(t)
 	s.writeFile("target.yaml", fmt.Sprintf("tier: 1\npostgres: {dsn: %q}\n%s", dsn, textIDs))
 	s.bare("schema", "up", "-c", "target.yaml")
 	require.Contains(t, s.bare("migrate", "--target", "target.yaml", "--execute"), "kafka/")

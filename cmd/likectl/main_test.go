@@ -12,12 +12,13 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	containers "likectl/testcontainers"
 	"likectl/testcontainers/support/fleet"
 	"likectl/testcontainers/support/porttest"
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"likectl": main})
+	testscript.Main(containers.Tests{M: m}, map[string]func(){"likectl": main})
 }
 
 // TestScripts runs the real commands as people type them; testdata has a script

@@ -98,7 +98,7 @@ func failoverLosesACutover(t *testing.T, broker string) {
 }
 
 func logWithOddRecords(t *testing.T, broker *containers.Kafka) {
-	s, file := onPostgres(t, broker.Addr(), containers.StartPostgres(t).Database(t), "")
+	s, file := onPostgres(t, broker.Addr(), containers.SharedPostgres(t).Database(t), "")
 	topic, _ := widen(file)
 	s.start()
 	s.like("1", "1")
@@ -131,7 +131,7 @@ func logWithOddRecords(t *testing.T, broker *containers.Kafka) {
 
 func TestABackupAppliesTheLogWhenTheLastAggregatorDies(t *testing.T) {
 	longtest.Only(t, "commands")
-	s, file := onPostgres(t, containers.StartKafka(t).Addr(), containers.StartPostgres(t).Database(t), "aggregate: {life: 15s}")
+	s, file := onPostgres(t, containers.StartKafka(t).Addr(), containers.SharedPostgres(t).Database(t), "aggregate: {life: 15s}")
 	file = strings.NewReplacer("tier: 3", "tier: 4", "partitions: 2,", "partitions: 2, stripes: 2,").Replace(file)
 	s.writeFile("walk.yaml", file+fmt.Sprintf("cassandra: {addrs: [%q], replication: 1, timeout: 20s}", containers.StartCassandra(t).Addr()))
 	s.tier = 4

@@ -11,7 +11,7 @@ import (
 
 func TestTheDatabaseURLOfAnORM(t *testing.T) {
 	t.Parallel()
-	dsn := containers.StartPostgres(t).DSN("postgres") + "&schema=public&connection_limit=5&pgbouncer=true&serverVersion=15&charset=utf8"
+	dsn := containers.SharedPostgres(t).Database(t) + "&schema=public&connection_limit=5&pgbouncer=true&serverVersion=15&charset=utf8"
 	s, file := onPostgres(t, "", dsn, "")
 	s.start()
 	s.like("1", "1")

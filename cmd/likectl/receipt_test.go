@@ -69,7 +69,7 @@ func TestAReceiptIsTrueWhenItIsSigned(t *testing.T) {
 
 func TestCommandsBesideRealServers(t *testing.T) {
 	t.Parallel()
-	s, dsn, addr := newService(t, 2), containers.StartPostgres(t).Database(t), containers.StartRedis(t).Addr()
+	s, dsn, addr := newService(t, 2), containers.SharedPostgres(t).Database(t), containers.StartRedis(t).Addr()
 	s.writeFile("walk.yaml", strings.NewReplacer("embedded: true", fmt.Sprintf("postgres: {dsn: %q}", dsn), "redis: {", fmt.Sprintf("redis: {addrs: [%q], ", addr)).Replace(walkConfig))
 	s.run("schema", "up")
 	s.start()

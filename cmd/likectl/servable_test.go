@@ -28,7 +28,7 @@ func withRedis(t *testing.T, tier1 string) string {
 }
 
 func aLowerTierMissesTheLog(t *testing.T, broker string) {
-	s, _ := onPostgres(t, broker, containers.StartPostgres(t).Database(t), "")
+	s, _ := onPostgres(t, broker, containers.SharedPostgres(t).Database(t), "")
 	s.start("--roles", "api")
 	for user := range 5 {
 		s.like(fmt.Sprint(user+1), "1")
@@ -48,7 +48,7 @@ func aLowerTierMissesTheLog(t *testing.T, broker string) {
 }
 
 func aCompactedTopicIsRefused(t *testing.T, broker string) {
-	s, file := onPostgres(t, broker, containers.StartPostgres(t).Database(t), "")
+	s, file := onPostgres(t, broker, containers.SharedPostgres(t).Database(t), "")
 	s.start()
 	s.stop(os.Interrupt)
 	s.writeFile("walk.yaml", strings.Replace(file, "replication: 1, min_isr: 1", "replication: 3, min_isr: 2", 1))
@@ -71,7 +71,7 @@ func aCompactedTopicIsRefused(t *testing.T, broker string) {
 }
 
 func deadLettersOfAnotherStore(t *testing.T, broker string) {
-	pg := containers.StartPostgres(t)
+	pg := containers.SharedPostgres(t)
 	s, file := onPostgres(t, broker, pg.Database(t), "")
 	s.start()
 	s.like("1", "1")
@@ -85,7 +85,7 @@ func deadLettersOfAnotherStore(t *testing.T, broker string) {
 
 func TestTiersDoNotRunSideBySide(t *testing.T) {
 	t.Parallel()
-	s, tier1 := onPostgres(t, "", containers.StartPostgres(t).Database(t), "")
+	s, tier1 := onPostgres(t, "", containers.SharedPostgres(t).Database(t), "")
 	s.start()
 	s.like("1", "1")
 	cached := s.anotherInstance(2, withRedis(t, tier1))

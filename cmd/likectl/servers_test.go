@@ -182,7 +182,7 @@ func TestRestored_WebhooksGetAGap(t *testing.T) {
 }
 
 func receiptCoversSegments(t *testing.T, broker string) {
-	s, file := onPostgres(t, broker, containers.StartPostgres(t).Database(t), "")
+	s, file := onPostgres(t, broker, containers.SharedPostgres(t).Database(t), "")
 	s.start()
 	s.like("1", "1")
 	s.writeFile("walk.yaml", strings.Replace(file, "30d", "1h", 1)) // the topic keeps its settings
@@ -195,7 +195,7 @@ func receiptCoversSegments(t *testing.T, broker string) {
 func TestRules_ARunningWorkerFollowsThem(t *testing.T) {
 	t.Parallel()
 	onServers := strings.NewReplacer("embedded: true\n", "")
-	s, file := onPostgres(t, "", containers.StartPostgres(t).Database(t), onServers.Replace(grouped))
+	s, file := onPostgres(t, "", containers.SharedPostgres(t).Database(t), onServers.Replace(grouped))
 	s.start()
 	worker := newService(t, 1)
 	worker.data, worker.log = s.dir+"/data", new(logtest.Buffer)
@@ -211,7 +211,7 @@ func TestRules_ARunningWorkerFollowsThem(t *testing.T) {
 }
 
 func blindStartNeedsRules(t *testing.T, broker string) {
-	pg := containers.StartPostgres(t)
+	pg := containers.SharedPostgres(t)
 	proxy := containers.NewProxy(t, pg.Addr())
 	s, target := onPostgres(t, broker, strings.Replace(pg.Database(t), pg.Addr(), proxy.Addr(), 1), "")
 	s.tier = 2
@@ -237,7 +237,7 @@ func blindStartNeedsRules(t *testing.T, broker string) {
 
 func TestRules_FromSQLiteToPostgres(t *testing.T) {
 	t.Parallel()
-	s, target := onPostgres(t, "", containers.StartPostgres(t).Database(t), "items: {types: {post: 1, song: 9}}")
+	s, target := onPostgres(t, "", containers.SharedPostgres(t).Database(t), "items: {types: {post: 1, song: 9}}")
 	s.restartWith("embedded: true\nids: {items: text}")
 	s.like("1", "a")
 	s.like("2", "b")
