@@ -1,12 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -85,6 +88,24 @@ func (a *application) click(ctx context.Context, random *rand.Rand, e fleet.Edge
 	}
 }
 
+// setDeleted deletes a post softly or restores it, in the table and in likectl.
+func (a *application) setDeleted(ctx context.Context, post string, deleted bool) error {
+	method, body := http.MethodPut, fmt.Sprintf(`{"item_type":"post","item_id":%q,"state":"live"}`, post)
+	if deleted {
+		method, body = http.MethodDelete, fmt.Sprintf(`{"item_type":"post","item_id":%q}`, post)
+	}
+	return pgx.BeginFunc(ctx, a.db, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, "update posts set deleted = $2 where id = $1", post, deleted); err != nil {
+			return err
+		}
+		response, err := a.api.Send(ctx, method, a.url+"/v1/items", body)
+		if err == nil && response.Status != http.StatusOK {
+			err = errors.New(response.Body)
+		}
+		return err
+	})
+}
+
 // deploy changes one instance after the other, with clicks in between.
 func (a *application) deploy(t *testing.T, v version) {
 	for i := range a.versions {
@@ -94,23 +115,53 @@ func (a *application) deploy(t *testing.T, v version) {
 	}
 }
 
-// cutoverCommands returns the arguments of the commands in docs/cutover.md, step by step.
-func cutoverCommands(t *testing.T, variables *strings.Replacer) (steps [][][]string) {
+func cutoverPage(t *testing.T) string {
 	page, err := os.ReadFile("../../docs/cutover.md")
 	require.NoError(t, err)
-	query := regexp.MustCompile(`QUERY='(.*)'`).FindSubmatch(page)[1]
-	for _, section := range strings.Split(string(page), "\n## ")[1:] {
-		var commands [][]string
-		for _, command := range regexp.MustCompile(`(?m)^likectl (.*)`).FindAllStringSubmatch(section, -1) {
-			args := strings.Fields(command[1])
-			for i := range args {
-				args[i] = strings.ReplaceAll(variables.Replace(args[i]), `"$QUERY"`, string(query))
-			}
-			commands = append(commands, args)
+	return string(page)
+}
+
+// cutoverCommands returns the arguments of the commands under the heading of docs/cutover.md that begins with a text.
+func cutoverCommands(t *testing.T, heading string, variables *strings.Replacer) (commands [][]string) {
+	_, section, found := strings.Cut(cutoverPage(t), "\n## "+heading)
+	require.True(t, found, heading)
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, command := range regexp.MustCompile(`(?m)^likectl (.*)`).FindAllStringSubmatch(section, -1) {
+		args := strings.Fields(command[1])
+		for i := range args {
+			args[i] = variables.Replace(args[i])
 		}
-		steps = append(steps, commands)
+		commands = append(commands, args)
 	}
-	return steps
+	return commands
+}
+
+// runAsAdvised runs a command. If it is refused, it runs it again with the flag that the refusal names.
+func runAsAdvised(t *testing.T, likectl fleet.Program, args []string) string {
+	code, out := likectl.Try(t.Context(), args...)
+	if advice := regexp.MustCompile(`add --max-unlikes (\d+), or more`).FindStringSubmatch(out); advice != nil {
+		code, out = likectl.Try(t.Context(), append(args, "--max-unlikes", advice[1]+"0")...)
+	}
+	require.Zero(t, code, out)
+	return out
+}
+
+// loadExport runs the SQL of docs/cutover.md as psql would, and returns the table's likes as JSON lines.
+func loadExport(t *testing.T, db *pgxpool.Pool, folder string) (rows string) {
+	script := regexp.MustCompile("(?s)```sql\n(.*?)\\\\copy (\\w+) from '(.*?)'(.*?)\n(.*?)```").FindStringSubmatch(cutoverPage(t))
+	before, table, name, options, after := script[1], script[2], script[3], script[4], script[5]
+	export, err := os.ReadFile(filepath.Join(folder, name))
+	require.NoError(t, err)
+
+	require.NoError(t, db.AcquireFunc(t.Context(), func(conn *pgxpool.Conn) error {
+		_, errBefore := conn.Exec(t.Context(), before)
+		_, errCopy := conn.Conn().PgConn().CopyFrom(t.Context(), bytes.NewReader(export), "copy "+table+" from stdin"+options)
+		_, errAfter := conn.Exec(t.Context(), after)
+		return errors.Join(errBefore, errCopy, errAfter)
+	}))
+	const asJSON = `select string_agg(json_build_object('user_id', user_id, 'item_id', post_id)::text, e'\n') from likes`
+	require.NoError(t, db.QueryRow(t.Context(), asJSON).Scan(&rows))
+	return rows
 }
 
 func TestTheCutoverLosesNoClick(t *testing.T) {
@@ -133,18 +184,21 @@ func backendsOf(t *testing.T, tier int, pg *containers.Postgres) string {
 }
 
 func followTheCutover(t *testing.T, tier int) {
-	pg := containers.StartPostgres(t)
+	pg := containers.SharedPostgres(t)
 	old := pg.Database(t)
 	require.NoError(t, fleet.SQL(t, old, `
-		create table likes (user_id text, post_id text, created_at timestamp(0) default now(), primary key (user_id, post_id));
-		insert into likes select 'early-' || n, 'post-' || n % 7, '2021-01-01' from generate_series(1, 500) n`))
+		create table posts (id text primary key, deleted boolean not null default false);
+		insert into posts select 'post-' || n from generate_series(0, 6) n;
+		create table likes (user_id text, post_id text references posts on delete cascade,
+			created_at timestamp(0) default now(), primary key (user_id, post_id));
+		insert into likes select '@early-' || n, 'post-' || n % 7, '2021-01-01' from generate_series(1, 500) n`))
 	record := new(fleet.Record)
 	for n := 1; n <= 500; n++ {
-		record.Acknowledge(fleet.Edge{User: fmt.Sprint("early-", n), Item: fmt.Sprint("post-", n%7)}, true)
+		record.Acknowledge(fleet.Edge{User: fmt.Sprint("@early-", n), Item: fmt.Sprint("post-", n%7)}, true)
 	}
 
 	file, data := fleet.TempFile(t, "likectl.yaml", backendsOf(t, tier, pg)), t.TempDir()
-	likectl := fleet.Program{Bin: "likectl"}.With("LIKECTL_DATA=" + data)
+	likectl := fleet.Program{Bin: "likectl", Dir: t.TempDir()}.With("LIKECTL_DATA=" + data)
 	likectl.Run(t, "schema", "up", "-c", file)
 	server := likectl.Serve(t, "-c", file, "--data", data)
 	const clients = 16
@@ -168,22 +222,41 @@ func followTheCutover(t *testing.T, tier int) {
 		})
 	}
 
-	steps := cutoverCommands(t, strings.NewReplacer("likectl.yaml", file, `"$OLD_DATABASE"`, old))
-	follow := func(step int) (last string) {
-		for _, args := range steps[step-1] {
-			last = likectl.Run(t, args...)
+	// A moderator deletes and restores four of the other posts.
+	moderator := rand.New(rand.NewPCG(longtest.Seed(), clients))
+	traffic.Repeat(300*time.Millisecond, func(int) {
+		if err := app.setDeleted(t.Context(), fmt.Sprint("post-", 2+moderator.IntN(4)), moderator.IntN(2) == 0); err != nil {
+			t.Log("the moderator:", err)
+		}
+	})
+
+	wholeTable := regexp.MustCompile(`QUERY='(.*)'`).FindStringSubmatch(cutoverPage(t))[1]
+	livePosts := wholeTable + " where post_id in (select id from posts where not deleted)"
+	follow := func(heading, query string) (last string) {
+		for _, args := range cutoverCommands(t, heading, strings.NewReplacer("likectl.yaml", file, `"$OLD_DATABASE"`, old, `"$QUERY"`, query)) {
+			last = runAsAdvised(t, likectl, args)
 		}
 		return last
 	}
 	app.deploy(t, onlyTable)
 	app.deploy(t, tableFirst)
-	follow(2)
-	require.Regexp(t, `has added [1-9]\d* likes and removed [1-9]`, follow(3))
+	follow("2.", wholeTable)
+
+	const gone = "post-6"
+	require.NoError(t, app.setDeleted(t.Context(), gone, true))
+	require.NoError(t, fleet.SQL(t, old, "delete from posts where id = '"+gone+"'"))
+	require.Regexp(t, `has added [1-9]\d* likes, removed [1-9]`, follow("3.", livePosts))
+
 	app.deploy(t, bothOrNeither)
-	require.Contains(t, follow(4), "likectl agrees with the source")
+	require.Contains(t, follow("4.", livePosts), "likectl agrees with the source")
 	app.deploy(t, onlyLikectl)
 	traffic.Stop()
 
-	requireExport(t, likectl.Run(t, "export", "-c", file, "--format", "jsonl"), record.Edges())
+	want := record.Edges()
+	requireExport(t, likectl.Run(t, "export", "-c", file, "--format", "jsonl"), want)
 	likectl.Run(t, "reconcile", "--dry-run", "-c", file)
+
+	follow("Go back", "")
+	maps.DeleteFunc(want, func(e fleet.Edge, _ bool) bool { return e.Item == gone })
+	requireExport(t, loadExport(t, db, likectl.Dir), want)
 }

@@ -25,6 +25,7 @@ func (w *walk) lockItem() {
 	} else {
 		w.until("200 OK", "PUT", "/v1/items", fmt.Sprintf(`{"item_type":"post","item_id":%q,"locked":true}`, item))
 	}
+	w.importLines("items", "item_id,locked", item+",false") // an outdated row
 	w.locked = append(w.locked, item)
 	w.checkCounts()
 	w.until(`{"status":"`, "DELETE", "/v1/like", likeOf(item, w.users[0]))

@@ -13,10 +13,12 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"likectl/pkg/base/retry"
 	"likectl/pkg/likes"
 )
 
@@ -158,6 +160,35 @@ func (c Codec) Parse(ctx context.Context, kind Kind, mode Mode, texts ...string)
 		}
 	}
 	return keys, nil
+}
+
+// TextsOf returns the text ids of the edges' users and items, by key. It retries during a short outage.
+func (c Codec) TextsOf(ctx context.Context, edges []likes.Edge) (map[int64]string, error) {
+	var keys []int64
+	for _, e := range edges {
+		if c.Users {
+			keys = append(keys, int64(e.User))
+		}
+		if c.Items {
+			keys = append(keys, int64(e.Item.ID))
+		}
+	}
+	return c.ReadTexts(ctx, keys)
+}
+
+// ReadTexts is [Resolver.Texts] for a job, which retries during a short outage.
+func (c Codec) ReadTexts(ctx context.Context, keys []int64) (texts map[int64]string, err error) {
+	if len(keys) == 0 {
+		return texts, nil
+	}
+	err = retry.Do(ctx, func() (err error) {
+		texts, err = c.Texts(ctx, keys)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read text ids: %w", err)
+	}
+	return texts, nil
 }
 
 // Known maps one request's keys and handles back to their text ids.

@@ -57,8 +57,8 @@ func (r CatalogRow) restricts() bool {
 	return hides || r.Level > visibility.Public || r.State > visibility.Live
 }
 
-// NoWiderThan returns the row without the fields that would make a stored item or its counts more visible. Another owner
-// is one of them: that user and their followers would see it, and the first owner's blocks would end.
+// NoWiderThan returns the row without the fields that would make a stored item or its counts more visible, or unlock it.
+// Another owner is one of them: that user and their followers would see it, and the first owner's blocks would end.
 func (r CatalogRow) NoWiderThan(stored visibility.Item) CatalogRow {
 	if stored.Owner != 0 && r.User != stored.Owner {
 		r.User = 0
@@ -71,6 +71,9 @@ func (r CatalogRow) NoWiderThan(stored visibility.Item) CatalogRow {
 	}
 	if stored.HideCounts && r.HideCounts != nil && !*r.HideCounts {
 		r.HideCounts = nil
+	}
+	if stored.Locked && r.Locked != nil && !*r.Locked {
+		r.Locked = nil
 	}
 	return r
 }
@@ -115,7 +118,8 @@ func (t CatalogTable) Check(r CatalogRow) error {
 type CatalogBatch struct {
 	Table CatalogTable `json:"table"`
 	Rows  []CatalogRow `json:"rows"`
-	// NeverWiden applies [CatalogRow.NoWiderThan] to each item, atomically with its write.
+	// NeverWiden applies [CatalogRow.NoWiderThan] to each item, atomically with its write. A service also leaves out
+	// the rows that add a follow or lift a block.
 	NeverWiden bool `json:"never_widen,omitzero"`
 }
 
@@ -132,7 +136,7 @@ func (b CatalogBatch) Narrow(r CatalogRow, stored visibility.Item) (CatalogRow, 
 type CatalogResult struct {
 	// Changed is the number of items, blocks or follows that differ from before the batch.
 	Changed int `json:"changed"`
-	// NotWidened is the number of stored items that [CatalogBatch.NeverWiden] has kept more restricted than their rows.
+	// NotWidened is the number of rows that [CatalogBatch.NeverWiden] has kept from changing the store, wholly or in part.
 	NotWidened int `json:"not_widened,omitzero"`
 	// Erased holds the indexes of the rows that refer to an erased user. If such a row is a block or a follow, it is
 	// skipped. If it is an item, the item is stored without an owner, because skipping the row would leave the item

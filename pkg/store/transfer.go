@@ -32,13 +32,15 @@ type Contents struct {
 	Shares   bool `json:"shares"`
 	// Tallies is true if a configured tally has a count. Views and shares are not included.
 	Tallies bool `json:"tallies"`
+	// HadFollows is true if follows were ever loaded in batches. The databases themselves leave it false.
+	HadFollows bool `json:"had_follows"`
 }
 
 // Or returns the contents of two stores together.
 func (c Contents) Or(o Contents) Contents {
 	return Contents{
 		c.RestrictedItems || o.RestrictedItems, c.Items || o.Items, c.Blocks || o.Blocks, c.Follows || o.Follows,
-		c.Erasures || o.Erasures, c.Views || o.Views, c.Shares || o.Shares, c.Tallies || o.Tallies,
+		c.Erasures || o.Erasures, c.Views || o.Views, c.Shares || o.Shares, c.Tallies || o.Tallies, c.HadFollows || o.HadFollows,
 	}
 }
 

@@ -120,7 +120,7 @@ func (a *Assembly) checkAgreement(ctx context.Context) error {
 	}
 	isRecorded := running[0] == writer || running[0] == digestOf(rec.Rules())
 	// A long command may have read the rules of a canary that has left since.
-	isCurrent := a.isAPIServer() || maps.Equal(groupsOf(a.Config), groupsOf(rec.forCommand(a.Config)))
+	isCurrent := a.isAPIServer() || maps.Equal(groupsOf(a.Config), groupsOf(rec.forCommand(a.own, a.Config)))
 	if len(running) > 1 || !isRecorded || !isCurrent {
 		return errRulesDiffer
 	}

@@ -20,7 +20,7 @@ import (
 // home region.
 func (a *Assembly) WriteCatalog(ctx context.Context, b store.CatalogBatch) (result store.CatalogResult, err error) {
 	err = a.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, w store.CatalogWriter) (err error) {
-		result, err = merges.WriteCatalog(ctx, w, b)
+		result, err = merges.WriteCatalog(ctx, pairWriter{w, merges.Records.Databases[0]}, b)
 		return err
 	})
 	return result, err

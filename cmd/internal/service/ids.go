@@ -77,7 +77,7 @@ func (a *Assembly) openIDs(context.Context) error {
 // HasTextUsers reports whether a service has text ids for users. It is safe to call while a server is running.
 func HasTextUsers(ctx context.Context, cfg config.Config) bool {
 	_, err := os.Stat(settings.TextUsersMarker(cfg))
-	return cfg.IDs.Text().Users || err == nil || peekProfile(ctx, cfg).IDs.Users
+	return cfg.IDs.Text().Users || err == nil || peekRecorded(ctx, cfg).IDs.Users
 }
 
 // Key returns the key of an integer id or a text id.

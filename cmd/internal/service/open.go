@@ -85,7 +85,7 @@ func Assemble(ctx context.Context, cfg config.Config, o Options) (*Assembly, err
 	}
 
 	// Record the rules of a command that registers. A server records its own later.
-	err = a.Databases.RecordRules(ctx, cfg.IDs.Text(), a.Config.Counters.Recorded(), settings.PolicyOf(a.Config))
+	err = a.Databases.RecordRules(ctx, a.Config.IDs.Text(), a.Config.Counters.Recorded(), settings.PolicyOf(a.Config))
 	if err == nil && RecordsChanges(cfg) {
 		err = a.ChangeFeed().NewFeed().Record(ctx)
 	}

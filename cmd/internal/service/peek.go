@@ -44,17 +44,17 @@ func peek(ctx context.Context, cfg config.Config, read func(migrate.Registry, []
 	return read(first, all)
 }
 
-// peekProfile returns the store's profile, or an empty profile if reading fails.
-func peekProfile(ctx context.Context, cfg config.Config) (p settings.Profile) {
+// peekRecorded returns what the store has recorded, or nothing if reading fails.
+func peekRecorded(ctx context.Context, cfg config.Config) (rec recorded) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
-		p, _ = settings.Read(ctx, all[0].Tables())
+		rec, _ = readRecorded(ctx, all[0].Tables())
 		named, err := settings.HasNames(ctx, all[0].Tables(), ids.Users) // an earlier release wrote no profile
-		p.IDs.Users = p.IDs.Users || named
+		rec.IDs.Users = rec.IDs.Users || named
 		return err
 	})
-	return p
+	return rec
 }
 
 // FollowFolder returns the configuration of the Postgres to which a data folder's likes have moved, as a server uses it.

@@ -34,22 +34,45 @@ type ruleSource struct {
 type recorded struct {
 	stored.Profile
 	known likes.CounterNames
+	// types are the item types that imports have registered. They are read only if no API server has recorded its own.
+	types map[string]int
 }
 
 func readRecorded(ctx context.Context, db tables.Store) (rec recorded, err error) {
 	if rec.Profile, err = stored.Read(ctx, db); err != nil {
 		return rec, err
 	}
-	rec.known, err = tables.CounterNames(ctx, db)
+	if rec.known, err = tables.CounterNames(ctx, db); err != nil || rec.Features != nil {
+		return rec, err
+	}
+
+	rows, err := db.Scan(ctx, tables.ItemTypes, nil, tables.Page)
+	rec.types = map[string]int{}
+	for _, row := range rows {
+		rec.types[row.Bytes] = int(row.N[0])
+	}
 	return rec, err
 }
 
-// forCommand returns cfg with the recorded rules. Its own file can only add or rename counters.
-func (rec recorded) forCommand(cfg config.Config) config.Config {
+// forCommand returns cfg with the recorded rules. The command's own file can only add or rename counters, and state the
+// item types and the kinds of ids.
+func (rec recorded) forCommand(own, cfg config.Config) config.Config {
+	cfg = rec.withItemTypes(own, cfg)
 	if !rec.HasRules() {
 		return cfg
 	}
+
 	rules := cfg.Rules()
+	inherit := func(key string, setting *bool, recorded bool) {
+		if !own.States(key) {
+			*setting = *setting || recorded
+		}
+	}
+	inherit("ids.users", &rules.IDs.Users, rec.IDs.Users)
+	inherit("ids.items", &rules.IDs.Items, rec.IDs.Items)
+	inherit("ids.nfc", &rules.IDs.NFC, rec.IDs.NFC)
+	inherit("ids.lowercase_uuids", &rules.IDs.LowercaseUUIDs, rec.IDs.LowercaseUUIDs)
+
 	rules.Counters = rec.Counters.WithNew(rules.Counters, rec.known)
 	if rec.HasPolicy() {
 		rules.Policy = rec.Policy
@@ -59,11 +82,12 @@ func (rec recorded) forCommand(cfg config.Config) config.Config {
 
 // forWorker is like forCommand. But a worker runs on while the API servers change, so it also takes the recorded names
 // of counters, kinds of ids and retention of changes.
-func (rec recorded) forWorker(cfg config.Config) config.Config {
+func (rec recorded) forWorker(own, cfg config.Config) config.Config {
+	cfg = rec.forCommand(own, cfg)
 	if !rec.HasRules() {
 		return cfg
 	}
-	rules := rec.forCommand(cfg).Rules()
+	rules := cfg.Rules()
 	maps.DeleteFunc(rules.Counters, func(_ string, c stored.Counter) bool { return rec.known[c.Stored()] != "" })
 	rules.IDs = rec.IDs
 	rules.Counters = rec.Counters.Or(rules.Counters)
@@ -73,9 +97,12 @@ func (rec recorded) forWorker(cfg config.Config) config.Config {
 
 // withItemTypes gives cfg the recorded item types, unless own has some. A migration's target often lacks them.
 func (rec recorded) withItemTypes(own, cfg config.Config) config.Config {
-	hasTypes := rec.Features != nil && len(rec.Features.ItemTypes) > 0
-	if hasTypes && !own.States("items.types") {
-		cfg.Items.Types = rec.Features.ItemTypes
+	types := rec.types
+	if rec.Features != nil {
+		types = rec.Features.ItemTypes
+	}
+	if len(types) > 0 && !own.States("items.types") {
+		cfg.Items.Types = types
 	}
 	return cfg
 }
@@ -86,7 +113,7 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 		cfg = planner.WithSourceRules(cfg, own, r)
 	}
 	if !own.Has(config.RoleAPI) {
-		return rec.forWorker(rec.withItemTypes(own, cfg)), nil
+		return rec.forWorker(own, cfg), nil
 	}
 	return cfg, cfg.RequireRecorded(rec.Rules(), "the store")
 }
@@ -102,7 +129,7 @@ func (a *Assembly) followRules(ctx context.Context) error {
 	case a.isServer():
 		a.Base, err = rec.forServer(a.own, a.Config, &a.Migration.Record)
 	default:
-		a.Base = rec.forCommand(rec.withItemTypes(a.own, a.Config))
+		a.Base = rec.forCommand(a.own, a.Config)
 	}
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/planner"
+	"likectl/pkg/api/adminapi"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
@@ -43,10 +44,7 @@ type Service struct {
 	store.Walker
 	// Registry manages erasures. To use it, open the service with [Options.Erase].
 	erase.Registry
-	// Name briefly describes the store or server.
-	Name  string
-	Types likes.ItemTypes
-	IDs   ids.Codec
+	adminapi.Description
 	// Shards is nil for stores below tier 4.
 	Shards hot.Shards
 	// Migrate carries out a migration request. To use it, open the service with [Options.Migrate].
@@ -107,7 +105,8 @@ func (at Target) Open(ctx context.Context, o Options) (*Service, error) {
 		return nil, err
 	}
 
-	svc := &Service{Access: a.access(), Walker: a.Tier.Walker, Name: a.Backend, Types: a.Types(), IDs: a.Codec, Shards: a.Tier.Shards, Close: a.Close, Assembly: a}
+	svc := &Service{Access: a.access(), Walker: a.Tier.Walker, Shards: a.Tier.Shards, Close: a.Close, Assembly: a}
+	svc.Description = adminapi.Description{Name: a.Backend, Types: a.Types(), IDs: a.Codec, Groups: a.Tier.Rules().Groups}
 	svc.CatalogPage = a.CatalogPage
 	svc.SelectChanges = a.ChangeFeed().settleAndSelect
 	svc.Moderator = a.Moderator()
@@ -148,13 +147,7 @@ func (at Target) connect(ctx context.Context) (*Service, error) {
 		err = c.Migrate(ctx, q, &s)
 		return s, err
 	}
-	if svc.Types, err = c.ItemTypes(ctx); err == nil {
-		svc.IDs, err = c.IDs(ctx)
-	}
-	if err == nil {
-		svc.Name, err = c.Describe(ctx)
-	}
-	if err != nil {
+	if svc.Description, err = c.Describe(ctx); err != nil {
 		c.Close()
 	}
 	return svc, err
@@ -169,47 +162,27 @@ func (at Target) With(ctx context.Context, o Options, do func(*Service) error) e
 	return errors.Join(do(svc), svc.Close(context.WithoutCancel(ctx)))
 }
 
-// Description has the settings that are needed to parse a command's input.
-type Description struct {
-	Types  likes.ItemTypes
-	Text   ids.Text
-	Groups writerules.Groups
-}
-
-// Describe returns the service's description. It neither creates nor locks a store.
-func (at Target) Describe(ctx context.Context) (d Description, err error) {
+// Describe returns the settings of a service. It neither creates nor locks a store, so the codec cannot resolve ids.
+func (at Target) Describe(ctx context.Context) (d adminapi.Description, err error) {
 	if at.Admin != "" {
-		return at.describeServer(ctx)
+		svc, err := at.connect(ctx)
+		if err != nil {
+			return d, err
+		}
+		return svc.Description, svc.Close(ctx)
 	}
-	cfg := peekProfile(ctx, at.Config).Complete(at.Config)
-	d.Text = at.Config.IDs.Text()
+
+	cfg := peekRecorded(ctx, at.Config).forCommand(at.Config, at.Config)
+	d.IDs.Text = cfg.IDs.Text()
 	d.Groups = writerules.NewGroups(cfg.Counters.Recorded().Groups())
 	d.Types, err = cfg.ItemTypes()
 	return d, err
 }
 
-func (at Target) describeServer(ctx context.Context) (d Description, err error) {
-	c, err := AdminClient(at.Config, at.Admin)
-	if err != nil {
-		return d, err
-	}
-	defer c.Close()
-
-	if d.Types, err = c.ItemTypes(ctx); err != nil {
-		return d, err
-	}
-	codec, err := c.IDs(ctx)
-	if err != nil {
-		return d, err
-	}
-	d.Text = codec.Text
-	d.Groups, err = c.Groups(ctx)
-	return d, err
-}
-
 // CheckUser checks the form of a user's id before any store is opened.
-func (at Target) CheckUser(text string) error {
-	if _, err := ids.ParseInteger(ids.Users, text); at.Admin == "" && !at.Config.IDs.Text().Users {
+func (at Target) CheckUser(ctx context.Context, text string) error {
+	_, err := ids.ParseInteger(ids.Users, text)
+	if err != nil && at.Admin == "" && !HasTextUsers(ctx, at.Config) {
 		return err
 	}
 	return ids.Check(text)

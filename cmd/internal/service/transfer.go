@@ -17,7 +17,13 @@ func (a *Assembly) transfer() store.Transfer {
 
 // Contents implements [store.Transfer].
 func (a *Assembly) Contents(ctx context.Context) (store.Contents, error) {
-	return a.transfer().Contents(ctx)
+	contents, err := a.transfer().Contents(ctx)
+	if err != nil {
+		return contents, err
+	}
+	noted, err := a.Databases.Tables()[0].Note(ctx, followsNote)
+	contents.HadFollows = noted != ""
+	return contents, err
 }
 
 // SetStartingTotals implements [store.Transfer]. If an item has been merged, its total is also forwarded to the target of the

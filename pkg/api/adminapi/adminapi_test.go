@@ -186,12 +186,12 @@ func TestIssuedMutationsAreRefused(t *testing.T) {
 
 func TestItemTypes(t *testing.T) {
 	c, _, _ := serve(t, memory.New(), nil)
-	types, err := c.ItemTypes(t.Context())
+	d, err := c.Describe(t.Context())
 	require.NoError(t, err)
-	clip, ok := types.Type("clip")
+	clip, ok := d.Types.Type("clip")
 	require.True(t, ok)
 	require.EqualValues(t, 40, clip)
-	_, ok = types.Type("reel")
+	_, ok = d.Types.Type("reel")
 	require.False(t, ok)
 }
 

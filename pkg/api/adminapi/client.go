@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/jobs/reconcile"
 	"likectl/pkg/likes"
 	"likectl/pkg/serving/writerules"
@@ -52,46 +53,40 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 // quickCallTimeout is the timeout for cheap calls, so that a hung server does not hang the command.
 const quickCallTimeout = 10 * time.Second
 
-// Describe names the server and, unless it is of an earlier release, its store.
-func (c *Client) Describe(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, quickCallTimeout)
-	defer cancel()
-	var answer typesAnswer
-	err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer)
-	name := "the server at " + c.base
-	if answer.Store != "" {
-		name += " (" + answer.Store + ")"
-	}
-	return name, err
+// Description has the settings that a command needs to read its input and to print ids.
+type Description struct {
+	// Name briefly describes the store or the server.
+	Name   string
+	Types  likes.ItemTypes
+	IDs    ids.Codec
+	Groups writerules.Groups
 }
 
-// ItemTypes returns the server's item types and counters.
-func (c *Client) ItemTypes(ctx context.Context) (likes.ItemTypes, error) {
+// Describe returns the server's description. It also registers the server's custom counters in this process.
+func (c *Client) Describe(ctx context.Context) (d Description, err error) {
 	ctx, cancel := context.WithTimeout(ctx, quickCallTimeout)
 	defer cancel()
 	var answer typesAnswer
 	if err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer); err != nil {
-		return likes.ItemTypes{}, err
+		return d, err
 	}
+
+	d = Description{Name: "the server at " + c.base, IDs: ids.Codec{Text: answer.IDs, Resolver: c}, Groups: answer.Groups}
+	if answer.Store != "" {
+		d.Name += " (" + answer.Store + ")"
+	}
+
 	types := make(map[string]likes.ItemType, len(answer.Types))
 	for name, n := range answer.Types {
 		types[name] = likes.ItemType(n)
 	}
-	all, err := likes.NewItemTypes(types)
-	all.Counters = likes.CounterNames{}
+	d.Types, err = likes.NewItemTypes(types)
+	d.Types.Counters = likes.CounterNames{}
 	for name, counter := range answer.Counters {
-		all.Counters[counter] = name
+		d.Types.Counters[counter] = name
+		likes.DeclareCounter(counter, name)
 	}
-	return all, err
-}
-
-// Groups returns the server's exclusive groups of counters.
-func (c *Client) Groups(ctx context.Context) (writerules.Groups, error) {
-	ctx, cancel := context.WithTimeout(ctx, quickCallTimeout)
-	defer cancel()
-	var answer typesAnswer
-	err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer)
-	return answer.Groups, err
+	return d, err
 }
 
 // Apply is like [likes.Service.Apply], but accepts only replays, which are writes that already have a timestamp.

@@ -35,16 +35,6 @@ func (h *Handler) handleIDs() {
 	post(h, pathTexts, h.config.IDs.Texts)
 }
 
-// IDs returns a codec with the server's id settings. It also registers the server's custom counters in this process.
-func (c *Client) IDs(ctx context.Context) (ids.Codec, error) {
-	var answer typesAnswer
-	err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer)
-	for name, counter := range answer.Counters {
-		likes.DeclareCounter(counter, name)
-	}
-	return ids.Codec{Text: answer.IDs, Resolver: c}, err
-}
-
 // Keys implements [ids.Resolver].
 func (c *Client) Keys(ctx context.Context, names []ids.Name, mode ids.Mode) ([]int64, error) {
 	keys := make([]int64, len(names))

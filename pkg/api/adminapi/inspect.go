@@ -14,6 +14,7 @@ import (
 const (
 	pathFollowMerges = "/admin/v1/follow_merges"
 	pathStoredEdges  = "/admin/v1/stored_edges"
+	pathDeletions    = "/admin/v1/deletions"
 	pathNow          = "/admin/v1/now"
 )
 
@@ -66,6 +67,14 @@ func (h *Handler) WithInspector(inspector store.Inspector) *Handler {
 		}), err
 	})
 
+	post(h, pathDeletions, func(ctx context.Context, r edgesRequest) ([]store.Deletion, error) {
+		edges, err := r.edges()
+		if err != nil {
+			return nil, err
+		}
+		return inspector.Deletions(ctx, tables.Map(edges, func(e likes.Edge) likes.Item { return e.Item }))
+	})
+
 	post(h, pathNow, func(ctx context.Context, _ struct{}) (time.Time, error) { return inspector.Now(ctx) })
 	return h
 }
@@ -103,11 +112,21 @@ func (c *Client) StoredEdges(ctx context.Context, edges []likes.Edge) ([]store.E
 	}), nil
 }
 
+// Deletions implements [store.DeletionReader].
+func (c *Client) Deletions(ctx context.Context, items []likes.Item) ([]store.Deletion, error) {
+	edges := tables.Map(items, func(item likes.Item) edge { return newEdge(likes.Edge{Item: item}) })
+	states, err := postJSON[[]store.Deletion](ctx, c, pathDeletions, edgesRequest{edges})
+	switch {
+	case errors.Is(err, errNoRoute):
+		return nil, fmt.Errorf("the server at %s is of an earlier release; upgrade it first", c.base)
+	case err == nil && len(states) != len(items):
+		return nil, fmt.Errorf("%d answers to %d items", len(states), len(items))
+	default:
+		return states, err
+	}
+}
+
 // Now implements [store.Inspector].
 func (c *Client) Now(ctx context.Context) (time.Time, error) {
-	now, err := postJSON[time.Time](ctx, c, pathNow, struct{}{})
-	if errors.Is(err, errNoRoute) {
-		return now, fmt.Errorf("the server at %s is of an earlier release; upgrade it first", c.base)
-	}
-	return now, err
+	return postJSON[time.Time](ctx, c, pathNow, struct{}{})
 }

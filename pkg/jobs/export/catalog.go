@@ -115,7 +115,7 @@ func (e *catalogEncoder) add(ctx context.Context, t *tables.Table, all []tables.
 				}
 			}
 		}
-		texts, err := textsOf(ctx, e.IDs, keys)
+		texts, err := e.IDs.ReadTexts(ctx, keys)
 		for i := 0; err == nil && i < len(rows); i++ {
 			err = e.addRow(ctx, t, rows[i], texts)
 		}

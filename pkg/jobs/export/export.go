@@ -11,12 +11,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Config selects the edges to export and the output format.
@@ -32,6 +34,8 @@ type Config struct {
 	// If Pseudonyms is not nil, user ids are replaced with pseudonyms.
 	Pseudonyms *Pseudonyms
 	IDs        ids.Codec
+	// If SkipDeleted is not nil, the edges of the items that it finds deleted are left out.
+	SkipDeleted store.DeletionReader
 }
 
 // Summary counts the exported edges.
@@ -132,33 +136,26 @@ func (e *Export) user(ctx context.Context) error {
 	return nil
 }
 
-// texts looks up the text ids of the users and items on a page. It returns a map from numeric key to text id.
-func (e *Export) texts(ctx context.Context, page []likes.Member) (texts map[int64]string, err error) {
-	var keys []int64
-	for _, m := range page {
-		if e.config.IDs.Users {
-			keys = append(keys, int64(m.Edge.User))
-		}
-		if e.config.IDs.Items {
-			keys = append(keys, int64(m.Edge.Item.ID))
-		}
+// withoutDeleted applies [Config.SkipDeleted] to a page.
+func (e *Export) withoutDeleted(ctx context.Context, page []likes.Member) ([]likes.Member, error) {
+	if e.config.SkipDeleted == nil {
+		return page, nil
 	}
-	return textsOf(ctx, e.config.IDs, keys)
-}
-
-func textsOf(ctx context.Context, codec ids.Codec, keys []int64) (texts map[int64]string, err error) {
-	if len(keys) == 0 {
-		return texts, nil
+	items := tables.Map(page, func(m likes.Member) likes.Item { return m.Edge.Item })
+	states, err := store.DeletionsOf(ctx, e.config.SkipDeleted, items)
+	if err != nil {
+		return nil, fmt.Errorf("find the deleted items: %w", err)
 	}
-	if err := retry.Do(ctx, func() (err error) { texts, err = codec.Texts(ctx, keys); return err }); err != nil {
-		return nil, fmt.Errorf("read text ids: %w", err)
-	}
-	return texts, nil
+	return slices.DeleteFunc(slices.Clone(page), func(m likes.Member) bool { return states[m.Edge.Item] == store.Deleted }), nil
 }
 
 // write writes a page of edges, and adds them to the summary. It skips an edge whose item or user has no text id.
 func (e *Export) write(ctx context.Context, page []likes.Member) error {
-	texts, err := e.texts(ctx, page)
+	page, err := e.withoutDeleted(ctx, page)
+	if err != nil {
+		return err
+	}
+	texts, err := e.config.IDs.TextsOf(ctx, tables.Map(page, func(m likes.Member) likes.Edge { return m.Edge }))
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ func TestRowsInsideAnObjectAreNamed(t *testing.T) {
 		`are lists: make one row of each entry`:       {text: `{"a":["u1"],"c":[],"d":null}`},
 		"if the rows are inside one object":           {text: `{"a":["u1"]` + strings.Repeat(" ", 4*MaxLine) + `}`},
 	} {
-		rows, _, err := e.read(t)
+		rows, err := e.read(t)
 		require.ErrorContains(t, err, want)
 		require.Empty(t, rows, want)
 	}
@@ -28,13 +28,13 @@ func TestAListOfLikersIsNotOneUser(t *testing.T) {
 		`[""u1"",""u2""]`, `['u1']`, `[]`, `[7]`, `[u1, u2]`, `{u1,u2}`, `{}`, `[ObjectId('` + hexID + `')]`,
 		`[{""$oid"":""` + hexID + `""}]`, `a:1:{i:0;i:7;}`, "[\n 1,\n 2\n]",
 	} {
-		rows, _, err := export{text: "item_id,fans\n/x,u1\n/y,\"" + cell + "\"\n", columns: "user_id=fans"}.read(t)
+		rows, err := export{text: "item_id,fans\n/x,u1\n/y,\"" + cell + "\"\n", columns: "user_id=fans"}.read(t)
 		require.ErrorIs(t, err, ErrRefused, cell)
 		require.ErrorContains(t, err, "is a list", cell)
 		require.Empty(t, rows, cell)
 	}
 	for _, id := range []string{"[deleted]", "{6B29FC40-CA47-1067-B31D-00DD010662DA}", "cn=ann,dc=example"} {
-		rows, _, err := export{text: "item_id,fan\n\"[1,2]\",\"" + id + "\"\n", columns: "user_id=fan"}.read(t)
+		rows, err := export{text: "item_id,fan\n\"[1,2]\",\"" + id + "\"\n", columns: "user_id=fan"}.read(t)
 		require.NoError(t, err)
 		require.Equal(t, []string{id + " likes [1,2]"}, rows)
 	}
@@ -56,7 +56,7 @@ func TestAnSQLDumpIsRefusedWithAnyFlags(t *testing.T) {
 		}
 	}
 	for _, title := range []string{"", "-- Stars\n", "SET\nselect * from stars;\n", "Create table of likes\n"} {
-		rows, _, err := export{text: title + "user_id,item_id,text\nu1,/x,\"try\nDROP TABLE a;\"\n"}.read(t)
+		rows, err := export{text: title + "user_id,item_id,text\nu1,/x,\"try\nDROP TABLE a;\"\n"}.read(t)
 		require.NoError(t, err, title)
 		require.Len(t, rows, 1)
 	}

@@ -3,9 +3,9 @@ package importer
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,71 +27,71 @@ type ComparedStore interface {
 type Snapshot struct {
 	// Complete is a time on the store's clock. The source has all clicks before it, so only those are compared.
 	Complete time.Time
-	// Certain is false if Complete is an estimate. A repair then undoes no click at all.
+	// Certain is false if Complete is an estimate. A repair then changes no click at all.
 	Certain bool
 	// Settled is when the clicks that the source has will have reached the store too.
 	Settled time.Time
 }
 
-// Differences is the result of a [Comparison]. Each number counts edges.
-type Differences struct {
-	// Equal counts the likes that both sides have.
+// Mismatch is the way in which the source and the store differ about a like.
+type Mismatch int
+
+// The mismatches.
+const (
+	OnlyInSource Mismatch = iota
+	OnlyInStore
+	OtherTime
+)
+
+// Difference is a like about which the source and the store differ, with its ids as users know them.
+type Difference struct {
+	Mismatch                      Mismatch
+	User, ItemType, Item, Counter string
+	// SourceTime and StoredTime are zero if that side lacks the like or its time.
+	SourceTime, StoredTime time.Time
+}
+
+// Outcome is the result of a [Comparison], apart from its differences. Each number counts edges.
+type Outcome struct {
+	// Equal counts the likes that both sides have, with the same time.
 	Equal int64
-	// OnlySource and OnlyStored are the likes that one side lacks.
-	OnlySource, OnlyStored Difference
 	// Newer counts the edges that differ because of a write that the source is too old to have.
 	Newer int64
 	// Erased counts the source's likes by erased users.
 	Erased int64
+	// Deleted counts the likes that differ on deleted items, which a source may leave out.
+	Deleted int64
 	// Protected counts the differences that a repair leaves alone, because [Snapshot.Certain] is false.
 	Protected int64
-	// Likes and Unlikes count the writes of a repair.
-	Likes, Unlikes int64
+	// Repairs counts the writes of a repair, by [Mismatch].
+	Repairs [3]int64
+	// LateClicks counts the repairs that undo a click which is newer than every row of the source. They suggest that the
+	// source is outdated.
+	LateClicks int64
 }
 
-// Agree reports whether both sides have the same likes.
-func (d Differences) Agree() bool { return d.OnlySource.N+d.OnlyStored.N == 0 }
-
-// Difference counts likes, and names the first of them.
-type Difference struct {
-	N        int64
-	Examples []Example
-
-	first []edgeRow
-}
-
-// Example is a like, with its ids as users know them. LikedAt is zero if it is unknown.
-type Example struct {
-	User, ItemType, Item, Counter string
-	LikedAt                       time.Time
-}
-
-// maxDifferences is the number of examples in a [Difference].
-const maxDifferences = 10
-
-func (d *Difference) add(r edgeRow) {
-	d.N++
-	if len(d.first) < maxDifferences {
-		d.first = append(d.first, r)
-	}
-}
-
-// Comparison finds the likes that only a source or only a store has, and can make the store agree with the source. It
-// covers each pair of a counter and an item type for which the source has a row, and the counters that --map names.
+// Comparison finds the differences between a source and a store, and can import them. It covers each pair of a counter
+// and an item type for which the source has a row, and the counters that --map names.
 //
-// It sorts the source by edge, and merges it with a scan of the store. Neither side is a snapshot of the other, so each
-// difference is read again once the writes in flight have arrived. Its stored clock then shows whether the source could
-// have known of it.
+// It works in four steps, each in its own file. Between them, the rows are in temporary files.
+//
+//  1. Read sorts the source by edge.
+//  2. The join matches it with a scan of the store. An edge that does not match is a suspect.
+//  3. Then it follows merges. Each merge that the scan can have seen has begun by now, so it explains its suspects.
+//  4. The judge reads each suspect again, once the writes in flight have arrived. Its stored clock shows whether the source
+//     could have known of it.
 //
 // Call Read, Compare and optionally Repair, in that order, and then Close.
 type Comparison struct {
-	work     *Import // reads, looks up text ids and writes, with an import's retries
+	reading  *Import // its reader, lanes and retries also serve the later steps
 	store    ComparedStore
 	snapshot Snapshot
-	scopes   map[scope]bool
 	source   *sortedRows
-	repairs  *sortedRows
+	repairs  *spool[replay]
 	done     atomic.Int64
+
+	mu     sync.Mutex // guards scopes during Read
+	scopes map[scope]bool
 }
 
 // scope is a part of the store that the source has rows for.
@@ -100,14 +100,15 @@ type scope struct {
 	itemType likes.ItemType
 }
 
-// NewComparison returns a comparison of a reader's rows with a store, or ErrInvalid for a bad configuration.
+// NewComparison returns a comparison of a reader's rows with a store, or ErrInvalid for a bad configuration. The reader
+// needs [ReaderConfig.Compared].
 func NewComparison(r *Reader, s ComparedStore, resolver ids.Resolver, snapshot Snapshot, c Config) (*Comparison, error) {
-	work, err := NewImport(r, s.Apply, c)
+	reading, err := NewImport(r, s.Apply, c)
 	if err != nil {
 		return nil, err
 	}
-	work.SetKeysWith(resolver)
-	return &Comparison{work: work, store: s, snapshot: snapshot, scopes: map[scope]bool{}}, nil
+	reading.SetKeysWith(resolver)
+	return &Comparison{reading: reading, store: s, snapshot: snapshot, scopes: map[scope]bool{}}, nil
 }
 
 // Done returns the number of rows that the running step has read, compared or written. It may be called concurrently.
@@ -118,7 +119,7 @@ type Scope struct{ Counter, ItemType string }
 
 // Scopes returns the parts of the store that are compared. Call it after Read.
 func (c *Comparison) Scopes() (all []Scope) {
-	types := c.work.reader.types
+	types := c.reading.reader.types
 	for _, s := range c.sortedScopes() {
 		all = append(all, Scope{types.Counters.Name(s.counter), types.Name(s.itemType)})
 	}
@@ -132,61 +133,75 @@ func (c *Comparison) sortedScopes() []scope {
 	})
 }
 
+// rivals returns the edges that a vote excludes.
+func (c *Comparison) rivals(vote likes.Edge) (all []likes.Edge) {
+	for _, rival := range c.reading.reader.config.Groups[vote.Counter] {
+		all = append(all, likes.Edge{Counter: rival, Item: vote.Item, User: vote.User})
+	}
+	return all
+}
+
 // Close deletes the temporary files.
 func (c *Comparison) Close() {
 	c.source.close()
 	c.repairs.close()
 }
 
-// Compare returns the differences, and prepares their repair.
-func (c *Comparison) Compare(ctx context.Context) (d Differences, err error) {
+// Compare passes each difference to report, and keeps it for Repair.
+func (c *Comparison) Compare(ctx context.Context, report func(Difference) error) (Outcome, error) {
 	c.done.Store(0)
 	if err := c.store.Barrier(ctx); err != nil {
-		return d, err
+		return Outcome{}, err
 	}
-	c.repairs, err = sortRows(ctx, func(addRepair func(edgeRow) error) error {
-		j := &join{Comparison: c, found: &d, addRepair: addRepair}
-		return j.run(ctx)
-	})
+
+	sourceLikes, err := newSpool[edgeRow]()
 	if err != nil {
-		return d, err
+		return Outcome{}, err
+	}
+	defer sourceLikes.close()
+
+	j := &join{Comparison: c, sourceLikes: sourceLikes}
+	suspects, err := sortRows(ctx, func(addSuspect func(edgeRow) error) error {
+		if err := j.run(ctx, addSuspect); err != nil {
+			return err
+		}
+		return c.followMerges(ctx, sourceLikes, addSuspect)
+	})
+	defer suspects.close()
+	if err != nil {
+		return Outcome{}, err
 	}
 
-	if d.OnlySource.Examples, err = c.examples(ctx, d.OnlySource.first); err != nil {
-		return d, err
+	if c.repairs, err = newSpool[replay](); err != nil {
+		return Outcome{}, err
 	}
-	d.OnlyStored.Examples, err = c.examples(ctx, d.OnlyStored.first)
-	return d, err
+	judge := &judge{Comparison: c, report: report, outcome: Outcome{Equal: j.equal}}
+	err = judge.run(ctx, suspects)
+	return judge.outcome, err
 }
 
-func (c *Comparison) examples(ctx context.Context, rows []edgeRow) (all []Example, err error) {
-	types := c.work.reader.types
-	for _, r := range rows {
-		e := Example{ItemType: types.Name(r.edge.Item.Type), Counter: types.Counters.Name(r.edge.Counter)}
-		if e.User, err = c.idText(ctx, r, ids.Users, int64(r.edge.User)); err != nil {
-			return nil, err
-		}
-		if e.Item, err = c.idText(ctx, r, ids.Items, int64(r.edge.Item.ID)); err != nil {
-			return nil, err
-		}
-		if at := time.UnixMicro(r.likedAt).UTC(); (likes.Member{LikedAt: at}).Dated() {
-			e.LikedAt = at
-		}
-		all = append(all, e)
+// Repair imports the differences. In the summary, a superseded one has lost to a click. After an error, comparing and
+// repairing again completes the work.
+func (c *Comparison) Repair(ctx context.Context) (Summary, error) {
+	c.done.Store(0)
+	work, err := NewImport(c.reading.reader, c.store.Apply, c.reading.config)
+	if err != nil {
+		return Summary{}, err
 	}
-	return all, nil
-}
+	work.SetKeysWith(c.reading.resolver)
 
-func (c *Comparison) idText(ctx context.Context, r edgeRow, kind ids.Kind, key int64) (string, error) {
-	if !c.work.reader.config.Text.Of(kind) {
-		return fmt.Sprint(key), nil
+	read := func(ctx context.Context) error {
+		return c.repairs.each(ctx, func(differences []replay) error {
+			for _, row := range differences {
+				work.enqueue(row)
+			}
+			c.done.Store(work.Done())
+			return nil
+		})
 	}
-	if r.newIDs != nil && r.newIDs[kind] != "" {
-		return r.newIDs[kind], nil
+	sum, err := work.runWith(ctx, read, work.applyAll)
+	if err != nil {
+		return sum, err
 	}
-	texts, err := c.work.texts(ctx, []int64{key})
-	if texts[key] == "" {
-		return fmt.Sprintf("(key %d)", key), err
-	}
-	return texts[key], err
+	return sum, c.store.Barrier(ctx)
 }

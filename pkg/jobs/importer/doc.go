@@ -28,7 +28,7 @@
 //
 // # Comparing
 //
-// A [Comparison] checks a store against the table that it was imported from, and repairs the differences.
+// A [Comparison] checks a store against the table that it was imported from. A repair imports the differences.
 //
 // # Dialects
 //

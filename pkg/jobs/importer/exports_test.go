@@ -23,7 +23,7 @@ type export struct {
 }
 
 // read returns the rows as "user counter item".
-func (e export) read(t *testing.T) (rows []string, found Mangled, err error) {
+func (e export) read(t *testing.T) (rows []string, err error) {
 	t.Helper()
 	for id, name := range map[int]string{12: "upvote", 13: "downvote", 20: "share"} {
 		likes.DeclareCounter(likes.ConfiguredCounter(id, false), name)
@@ -38,16 +38,16 @@ func (e export) read(t *testing.T) (rows []string, found Mangled, err error) {
 		require.NoError(t, c.Rules.Map(e.mapping))
 	}
 	if _, err := Survey(strings.NewReader(e.text), c, false); err != nil {
-		return nil, found, err
+		return nil, err
 	}
 	r, err := openReader(strings.NewReader(e.text), c, 1<<10)
 	require.NoError(t, err)
 	for {
 		m, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return rows, r.Mangled(), nil
+			return rows, nil
 		} else if err != nil {
-			return rows, found, err
+			return rows, err
 		}
 		rows = append(rows, fmt.Sprintf("%s %v %s", r.texts[ids.Users], m.Edge.Counter, r.texts[ids.Items]))
 	}
@@ -78,10 +78,9 @@ func TestExportsOfOtherProducts(t *testing.T) {
 		"filtered by a field":                   {export{text: postActions, where: []string{"user_id!=u2", "1!=u3"}}, "u1 likes /x"},
 		"filtered JSON":                         {export{text: `[{"op":"login"},{"op":"like","user_id":"u1","item_id":"/x"}]`, where: []string{"op=like"}}, "u1 likes /x"},
 	} {
-		rows, found, err := c.read(t)
+		rows, err := c.read(t)
 		require.NoError(t, err, name)
 		require.Equal(t, c.want, strings.Join(rows, "; "), name)
-		require.Zero(t, found, name)
 	}
 }
 
@@ -107,16 +106,18 @@ func TestExportsAreRefusedWithAdviceBeforeAnyRow(t *testing.T) {
 		"a list, and no user is named":                {text: `{"orderedItems":["/x"]}`, columns: "item_id=orderedItems"},
 		"fans is not a string or a number but a list": {text: `{"fans":["u1"],"item_id":"/x"}`, columns: "user_id=fans"},
 	} {
-		rows, _, err := e.read(t)
+		rows, err := e.read(t)
 		require.ErrorContains(t, err, want)
 		require.Empty(t, rows, want)
 	}
 }
 
 func TestMangledTextIDsAreReported(t *testing.T) {
-	_, found, err := export{text: "user_id,item_id\n815.0,v1.0\nNaN,1.2E+17\n"}.read(t)
-	require.NoError(t, err)
-	require.Equal(t, Mangled{N: 3, First: "815.0"}, found)
+	for _, row := range []string{"815.0,a", "NaN,a", "u1,1.2E+17"} {
+		_, err := export{text: "user_id,item_id\nu1,v1.0\n" + row}.read(t)
+		require.ErrorIs(t, err, ErrRefused)
+		require.ErrorContains(t, err, "line 3")
+	}
 }
 
 func TestMalformedRules(t *testing.T) {

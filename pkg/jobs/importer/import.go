@@ -32,7 +32,7 @@ type Config struct {
 	// Run is the number of rows to buffer and sort before applying them, up to MaxRun. Zero disables sorting. It
 	// applies to likes, and to items with text ids. A run with text ids ends sooner if it fills its share of the memory.
 	Run int
-	// Widen lets a row make a stored item or its counts more visible.
+	// Widen lets a row make a stored item or its counts more visible, unlock it, add a follow or lift a block.
 	Widen bool
 	// Skip makes the import skip bad lines instead of stopping at the first.
 	Skip bool
@@ -75,7 +75,7 @@ type Summary struct {
 	Erased int64
 	// Merged is the number of items that stay deleted because they were merged into others.
 	Merged int64
-	// NotWidened is the number of stored items that stay more restricted than their rows; see [Config.Widen].
+	// NotWidened is the number of rows that were left out, wholly or in part, without [Config.Widen].
 	NotWidened int64
 	// Skipped is the number of bad lines. Bad holds the errors of the first MaxBad of them.
 	Skipped int64
@@ -135,8 +135,15 @@ type lane struct {
 
 type batch struct {
 	replays []likes.Mutation
-	names   []ids.Name
-	lines   []int64 // the line number of each replay
+	texts   []textIDs // of each replay, or empty if they have their keys
+	lines   []int64   // the line number of each replay
+}
+
+// replay is a like or an unlike to import. The fields are exported for the encoder of a [spool].
+type replay struct {
+	likes.Mutation
+	Texts textIDs
+	Line  int64
 }
 
 // NewImport returns an import that is ready to run, or ErrInvalid for a bad configuration. If apply is nil, the
@@ -172,7 +179,10 @@ func (i *Import) Stalled() string {
 //     have been.
 //
 // Running the import again is always safe, and completes it.
-func (i *Import) Run(ctx context.Context) (Summary, error) {
+func (i *Import) Run(ctx context.Context) (Summary, error) { return i.runWith(ctx, i.read, i.applyAll) }
+
+// runWith calls read, which distributes rows to the lanes, and passes each of their batches to process.
+func (i *Import) runWith(ctx context.Context, read func(context.Context) error, process func(context.Context, *batch) error) (Summary, error) {
 	stop, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var workers sync.WaitGroup
@@ -181,11 +191,11 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 		// The queue holds one batch, so that the worker stays busy while the next batch is being filled.
 		l.queue = make(chan *batch, 1)
 		l.free = make(chan *batch, 3)
-		workers.Go(func() { i.work(stop, cancel, l) })
+		workers.Go(func() { i.work(stop, cancel, l, process) })
 	}
 
 	// Read the input, hand over all buffered rows, and wait for the workers.
-	err := i.read(stop)
+	err := read(stop)
 	if errors.Is(err, ErrRefused) {
 		i.dropBuffered(err)
 	}
@@ -243,41 +253,48 @@ func (i *Import) read(ctx context.Context) error {
 			return err
 		}
 		i.lines.Add(1)
-		if i.apply == nil {
-			i.done.Add(1)
-			continue
-		}
-		if i.reader.config.Table != "" {
-			if err := i.addCatalogRow(ctx); err != nil {
-				return err
-			}
-			continue
-		}
-		if m.Op == likes.Add {
-			if err := i.addTotal(ctx, &m); err != nil {
-				return err
-			}
-			continue
-		}
-		i.observeChanges(&m)
-		if i.config.Run > 0 {
-			if err := i.collect(ctx, &m); err != nil {
-				return err
-			}
-			continue
-		}
-		l := &i.lanes[shard.Lane(m.Edge.Item, len(i.lanes))]
-		if l.next == nil {
-			l.next = l.empty(i.config.Batch)
-		}
-		l.next.replays, l.next.names = append(l.next.replays, m), i.reader.names(l.next.names, &m)
-		l.next.lines = append(l.next.lines, i.reader.Line())
-		if len(l.next.replays) == i.config.Batch {
-			l.queue <- l.next
-			l.next = nil
+		if err := i.add(ctx, m); err != nil {
+			return err
 		}
 	}
 	return ctx.Err()
+}
+
+// add passes on the row just read.
+func (i *Import) add(ctx context.Context, m likes.Mutation) error {
+	switch {
+	case i.apply == nil:
+		i.done.Add(1)
+		return nil
+	case i.reader.config.Table != "":
+		return i.addCatalogRow(ctx)
+	case m.Op == likes.Add:
+		return i.addTotal(ctx, &m)
+	}
+
+	i.observeChanges(&m)
+	if i.config.Run > 0 {
+		return i.collect(ctx, &m)
+	}
+	i.enqueue(replay{Mutation: m, Texts: i.reader.texts, Line: i.reader.Line()})
+	return nil
+}
+
+// enqueue adds a row to the batch of its item's lane, and queues that batch if it is full.
+func (i *Import) enqueue(row replay) {
+	l := &i.lanes[shard.Lane(row.Edge.Item, len(i.lanes))]
+	if l.next == nil {
+		l.next = l.empty(i.config.Batch)
+	}
+
+	b := l.next
+	b.replays = append(b.replays, row.Mutation)
+	b.texts = append(b.texts, row.Texts)
+	b.lines = append(b.lines, row.Line)
+	if len(b.replays) == i.config.Batch {
+		l.queue <- b
+		l.next = nil
+	}
 }
 
 // dropBuffered drops the rows that wait for their batch, because the doubt that has refused the input covers them too.
@@ -317,19 +334,19 @@ func (i *Import) skip(bad *LineError) {
 func (l *lane) empty(size int) *batch {
 	select {
 	case b := <-l.free:
-		b.replays, b.names, b.lines = b.replays[:0], b.names[:0], b.lines[:0]
+		*b = batch{replays: b.replays[:0], texts: b.texts[:0], lines: b.lines[:0]}
 		return b
 	default:
 		return &batch{replays: make([]likes.Mutation, 0, size), lines: make([]int64, 0, size)}
 	}
 }
 
-// work applies the batches in the queue of l. If a batch fails, work calls cancel, which stops the reading of the
+// work processes the batches in the queue of l. If a batch fails, work calls cancel, which stops the reading of the
 // input and the retries in all lanes.
-func (i *Import) work(ctx context.Context, cancel context.CancelFunc, l *lane) {
+func (i *Import) work(ctx context.Context, cancel context.CancelFunc, l *lane, process func(context.Context, *batch) error) {
 	for b := range l.queue {
 		rest := *b
-		if err := i.applyAll(ctx, &rest); err != nil {
+		if err := process(ctx, &rest); err != nil {
 			i.recordFailure(slices.Min(rest.lines), err)
 			cancel()
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"likectl/pkg/base/retry"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -22,7 +23,7 @@ const (
 // an unknown outcome, which is safe because replays are idempotent. Cancellation stops the retries but lets the current
 // call finish, so that its outcome is known.
 func (i *Import) applyAll(ctx context.Context, b *batch) error {
-	if err := i.resolve(ctx, b); err != nil {
+	if err := i.setKeys(ctx, b.keyList(), ids.Create); err != nil {
 		return err
 	}
 

@@ -133,7 +133,7 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 func (i *Import) storeCatalog(ctx context.Context, b store.CatalogBatch) (Summary, error) {
 	var sum Summary
 	err := inParts(ctx, &i.catalog.size, i.config.CallTimeout, b.Rows, func(ctx context.Context, part []store.CatalogRow) error {
-		result, err := i.catalog.writer.WriteCatalog(ctx, store.CatalogBatch{Table: b.Table, Rows: part, NeverWiden: b.Table == store.ItemsTable && !i.config.Widen})
+		result, err := i.catalog.writer.WriteCatalog(ctx, store.CatalogBatch{Table: b.Table, Rows: part, NeverWiden: !i.config.Widen})
 		if err != nil {
 			return err
 		}
@@ -150,23 +150,14 @@ func (i *Import) resolveCatalog(ctx context.Context, rows []catalogRow) (store.C
 	if i.catalog.writer == nil {
 		return store.CatalogBatch{}, likes.Errorf(likes.ErrInvalid, "this import takes no %s", i.reader.config.Table)
 	}
-	var names []ids.Name
-	var handles []*int64
-	add := func(kind ids.Kind, text string, handle *int64) {
-		if text != "" {
-			names, handles = append(names, ids.Name{Kind: kind, Text: text}), append(handles, handle)
-		}
-	}
+
 	b := store.CatalogBatch{Table: i.reader.config.Table, Rows: make([]store.CatalogRow, len(rows))}
+	var list keyList
 	for n, row := range rows {
 		b.Rows[n] = row.CatalogRow
-		add(ids.Items, row.item, (*int64)(&b.Rows[n].Item.ID))
-		add(ids.Users, row.user, (*int64)(&b.Rows[n].User))
-		add(ids.Users, row.target, (*int64)(&b.Rows[n].Target))
+		list.add(ids.Items, row.item, (*int64)(&b.Rows[n].Item.ID))
+		list.add(ids.Users, row.user, (*int64)(&b.Rows[n].User))
+		list.add(ids.Users, row.target, (*int64)(&b.Rows[n].Target))
 	}
-	keys, err := i.keys(ctx, names, ids.Create)
-	for n, key := range keys {
-		*handles[n] = key
-	}
-	return b, err
+	return b, i.setKeys(ctx, list, ids.Create)
 }

@@ -38,11 +38,7 @@ func (i *Import) keepContested(ctx context.Context, superseded []likes.Mutation)
 		return
 	}
 
-	edges := make([]likes.Edge, len(superseded))
-	for n, m := range superseded {
-		edges[n] = m.Edge
-	}
-	stored, err := i.inspector.StoredEdges(ctx, edges)
+	stored, err := i.inspector.StoredEdges(ctx, edgesOf(superseded))
 	if err != nil { // the rows are imported all the same
 		return
 	}
@@ -63,16 +59,7 @@ func (i *Import) keepContested(ctx context.Context, superseded []likes.Mutation)
 // undone. Call it after Run.
 func (i *Import) Contested(ctx context.Context) (n int64, err error) {
 	text := i.reader.config.Text
-	var keys []int64
-	for _, m := range i.contested {
-		if text.Users {
-			keys = append(keys, int64(m.Edge.User))
-		}
-		if text.Items {
-			keys = append(keys, int64(m.Edge.Item.ID))
-		}
-	}
-	texts, err := i.texts(ctx, keys)
+	texts, err := i.codec().TextsOf(ctx, edgesOf(i.contested))
 	if err != nil {
 		return 0, err
 	}
@@ -90,4 +77,12 @@ func (i *Import) Contested(ctx context.Context) (n int64, err error) {
 		}
 	}
 	return n, nil
+}
+
+func edgesOf(ms []likes.Mutation) []likes.Edge {
+	edges := make([]likes.Edge, len(ms))
+	for n, m := range ms {
+		edges[n] = m.Edge
+	}
+	return edges
 }

@@ -69,7 +69,7 @@ func (i *Import) flushItemRun(ctx context.Context) error {
 		return err
 	}
 	for n := range rows {
-		i.setKeys(&rows[n].User, &rows[n].Item.ID, keys)
+		i.replaceIndexes(&rows[n].User, &rows[n].Item.ID, keys)
 	}
 	return i.writeItems(ctx, inStripes(rows, i.config.Batch))
 }

@@ -2,56 +2,61 @@ package importer
 
 import (
 	"context"
-	"maps"
-	"slices"
 
-	"likectl/pkg/base/retry"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
+// textIDs holds the text ids of a row, by kind. An integer id has "".
+type textIDs [2]string
+
+// keyList collects text ids, each with the variable that is to get its key.
+type keyList struct {
+	names   []ids.Name
+	targets []*int64
+}
+
+// add does nothing for an empty text.
+func (l *keyList) add(kind ids.Kind, text string, target *int64) {
+	if text != "" {
+		l.names = append(l.names, ids.Name{Kind: kind, Text: text})
+		l.targets = append(l.targets, target)
+	}
+}
+
+func (l *keyList) addEdge(e *likes.Edge, texts textIDs) {
+	l.add(ids.Users, texts[ids.Users], (*int64)(&e.User))
+	l.add(ids.Items, texts[ids.Items], (*int64)(&e.Item.ID))
+}
+
 // SetKeysWith sets the resolver for text ids. Call it before Run.
 func (i *Import) SetKeysWith(r ids.Resolver) { i.resolver = r }
 
-// keys returns the keys of text ids.
-func (i *Import) keys(ctx context.Context, names []ids.Name, mode ids.Mode) ([]int64, error) {
-	keys := make([]int64, 0, len(names))
-	err := inParts(ctx, &i.keysSize, i.config.CallTimeout, names, func(ctx context.Context, part []ids.Name) error {
-		found, err := i.resolver.Keys(ctx, part, mode)
-		if err == nil {
-			keys = append(keys, found...)
-		}
-		return err
-	})
-	return keys, err
-}
-
-// texts returns the text ids of keys.
-func (i *Import) texts(ctx context.Context, keys []int64) (map[int64]string, error) {
-	texts := map[int64]string{}
-	for some := range slices.Chunk(keys, i.namesPerCall()) {
-		err := retry.Do(ctx, func() error {
-			found, err := i.resolver.Texts(ctx, some)
-			maps.Copy(texts, found)
-			return err
-		})
+// setKeys looks up the key of each text id in the list, and stores it in that id's variable.
+func (i *Import) setKeys(ctx context.Context, l keyList, mode ids.Mode) error {
+	done := 0
+	return inParts(ctx, &i.keysSize, i.config.CallTimeout, l.names, func(ctx context.Context, part []ids.Name) error {
+		keys, err := i.resolver.Keys(ctx, part, mode)
 		if err != nil {
-			return nil, err
+			return err
 		}
-	}
-	return texts, nil
+		for _, key := range keys {
+			*l.targets[done] = key
+			done++
+		}
+		return nil
+	})
 }
 
-// resolve replaces a batch's temporary handles with stored keys.
-func (i *Import) resolve(ctx context.Context, b *batch) error {
-	keys, err := i.keys(ctx, b.names, ids.Create)
-	for n, text := 0, i.reader.config.Text; err == nil && len(keys) > 0; n++ {
-		if text.Users {
-			b.replays[n].Edge.User, keys = likes.UserID(keys[0]), keys[1:]
-		}
-		if text.Items {
-			b.replays[n].Edge.Item.ID, keys = likes.ItemID(keys[0]), keys[1:]
-		}
+// keyList returns the text ids of a batch, whose edges have temporary handles until they get their keys.
+func (b *batch) keyList() (l keyList) {
+	for n, texts := range b.texts {
+		l.addEdge(&b.replays[n].Edge, texts)
 	}
-	return err
+	return l
+}
+
+// codec returns the kinds of ids of the input, with their resolver.
+func (i *Import) codec() ids.Codec {
+	return ids.Codec{Text: i.reader.config.Text, Resolver: i.resolver}
 }

@@ -77,8 +77,8 @@ func (i *Import) storeRunNames(ctx context.Context) ([]int64, error) {
 // namesPerCall is the number of text ids in a batch of likes.
 func (i *Import) namesPerCall() int { return 2 * i.config.Batch }
 
-// setKeys replaces the indexes of a row's text ids with their keys.
-func (i *Import) setKeys(user *likes.UserID, item *likes.ItemID, keys []int64) {
+// replaceIndexes gives a row of a run the keys that [Import.storeRunNames] has returned.
+func (i *Import) replaceIndexes(user *likes.UserID, item *likes.ItemID, keys []int64) {
 	if i.reader.config.Text.Users {
 		*user = likes.UserID(keys[*user])
 	}
@@ -96,15 +96,11 @@ func (i *Import) keysInOrder(ctx context.Context, names []ids.Name, order []int,
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			wanted := make([]ids.Name, len(part))
-			for at, n := range part {
-				wanted[at] = names[n]
+			var list keyList
+			for _, n := range part {
+				list.add(names[n].Kind, names[n].Text, &keys[n])
 			}
-			found, err := i.keys(ctx, wanted, mode)
-			for at, key := range found {
-				keys[part[at]] = key
-			}
-			return err
+			return i.setKeys(ctx, list, mode)
 		})
 	}
 	return calls.Wait()

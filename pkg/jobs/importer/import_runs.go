@@ -86,7 +86,7 @@ func (i *Import) flushRun(ctx context.Context) error {
 		return err
 	}
 	for n := range rows {
-		i.setKeys(&rows[n].edge.User, &rows[n].edge.Item.ID, keys)
+		i.replaceIndexes(&rows[n].edge.User, &rows[n].edge.Item.ID, keys)
 	}
 
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.edge.User, b.edge.User), int(a.place-b.place)) })

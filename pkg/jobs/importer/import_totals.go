@@ -18,7 +18,7 @@ type TotalsFunc func(context.Context, []store.StartingTotal) (changed []bool, er
 type totals struct {
 	write TotalsFunc
 	batch []store.StartingTotal
-	names []ids.Name
+	items []string // the text id of each total's item
 	size  partSize
 	line  int64 // line of the first total
 }
@@ -28,7 +28,7 @@ func (i *Import) SetTotalsWith(set TotalsFunc) { i.totals.write = set }
 
 func (i *Import) addTotal(ctx context.Context, m *likes.Mutation) error {
 	t, e := &i.totals, m.Edge
-	t.names = i.reader.names(t.names, m)
+	t.items = append(t.items, i.reader.texts[ids.Items])
 	if len(t.batch) == 0 {
 		t.line = i.reader.Line()
 	}
@@ -45,14 +45,16 @@ func (i *Import) flushTotals(ctx context.Context) error {
 	if len(t.batch) == 0 {
 		return nil
 	}
-	defer func() { t.batch, t.names = t.batch[:0], t.names[:0] }()
+	defer func() { t.batch, t.items = t.batch[:0], t.items[:0] }()
+
+	var list keyList
+	for n, text := range t.items {
+		list.add(ids.Items, text, (*int64)(&t.batch[n].Item.ID))
+	}
 
 	var changed []bool
-	keys, err := i.keys(ctx, t.names, ids.Create)
+	err := i.setKeys(ctx, list, ids.Create)
 	if err == nil {
-		for n, key := range keys {
-			t.batch[n].Item.ID = likes.ItemID(key)
-		}
 		err = inParts(ctx, &t.size, i.config.CallTimeout, t.batch, func(ctx context.Context, part []store.StartingTotal) error {
 			if t.write == nil {
 				return errors.New("this import takes no starting totals")

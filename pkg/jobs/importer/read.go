@@ -41,8 +41,10 @@ type ReaderConfig struct {
 	Rules *Rules
 	// Groups are the exclusive groups of counters, in which the later of two rows wins.
 	Groups writerules.Groups
-	// Unranked saves the work of breaking ties, for a caller that orders the rows itself, as a [Comparison] does.
-	Unranked bool
+	// ExactIDs accepts text ids that look damaged by an export, such as 1.2E+17.
+	ExactIDs bool
+	// Compared is set for a [Comparison], which takes no starting totals and breaks ties itself.
+	Compared bool
 	// Rows is the number of good rows that [Survey] has counted.
 	Rows int64
 }
@@ -57,12 +59,14 @@ type Findings struct {
 	Preview      Preview
 	// Ignored lists the columns that do not map to any field.
 	Ignored []string
+	// HasTime and HasAction say whether a column holds that field.
+	HasTime, HasAction bool
 	// AboveHeader is the number of lines above the header that were skipped.
 	AboveHeader int
 	// Undated is the number of rows without a time. Zoneless is the number whose time has no UTC offset, and
 	// Future is the number whose time is in the future.
 	Undated, Zoneless, Future int64
-	// Latest is the greatest time that is not in the future.
+	// Latest is the greatest time that a row has, and that is not in the future.
 	Latest time.Time
 	// Filtered is the number of rows that did not meet the conditions in [Rules].
 	Filtered int64
@@ -93,9 +97,9 @@ type Reader struct {
 	typeNames []string
 	times     *times
 	start     time.Time
-	ranks     *ranks // nil during Survey, and if config.Table or config.Unranked is set
+	ranks     *ranks // nil during Survey, and if config.Table or config.Compared is set
 	fields    record
-	texts     [2]string  // the last row's text ids, by kind
+	texts     textIDs    // of the last row
 	row       catalogRow // the last row, if config.Table is set
 	at        time.Time  // the last row's time, or zero
 	total     int64
@@ -144,7 +148,7 @@ func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error
 	if r.table, err = open(r.schema); err != nil {
 		return nil, err
 	}
-	if filterBits > 0 && c.Table == "" && !c.Unranked {
+	if filterBits > 0 && c.Table == "" && !c.Compared {
 		r.ranks = newRanks(filterBits, c.Groups)
 	}
 	return r, nil
@@ -169,6 +173,8 @@ func (r *Reader) Total() int64 { return r.total }
 func (r *Reader) Findings() Findings {
 	f := r.found
 	f.Ignored, f.Zoneless = r.schema.ignored, r.times.zoneless
+	f.HasTime = r.schema.present[likedAt]
+	f.HasAction = r.schema.present[action]
 	for _, row := range r.sums {
 		if row.found() && row.line > f.SumLine {
 			f.SumItem, f.SumLine = row.item, row.line
@@ -277,7 +283,8 @@ func (r *Reader) date(m *likes.Mutation) error {
 	if err != nil {
 		return fmt.Errorf("liked_at %q %w", clip(r.fields[likedAt]), err)
 	}
-	if at.IsZero() {
+	hasOwnTime := !at.IsZero()
+	if !hasOwnTime {
 		at = r.config.DefaultTime
 	}
 	r.at = at
@@ -290,7 +297,7 @@ func (r *Reader) date(m *likes.Mutation) error {
 		at, m.Fixed = likes.Undated(), undatedLike
 	case at.After(r.start.Add(clockSkew)):
 		r.found.Future++
-	case at.After(r.found.Latest):
+	case hasOwnTime && at.After(r.found.Latest):
 		r.found.Latest = at
 	}
 	if m.Op == likes.Set || at.After(r.start) { // pkg/serving/writerules needs LikedAt to recognize a row dated in the future

@@ -104,8 +104,7 @@ type schema struct {
 	// present says which fields a column or member holds.
 	present [numFields]bool
 	// kept is the number of rows so far that have met the conditions.
-	kept    int64
-	mangled Mangled
+	kept int64
 }
 
 // fieldOf returns the field that a column maps to, or noField. The position is 1-based, or 0 if the columns have

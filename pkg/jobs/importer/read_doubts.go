@@ -12,8 +12,8 @@ import (
 
 const (
 	// maxWatched is the number of such columns that a record has room for. Up to maxUnknown have names that say nothing.
-	maxWatched = 24
-	maxUnknown = 12
+	maxWatched = 48
+	maxUnknown = 32
 	// maxTelling is the length of the longest value that is looked up in a [vocabulary].
 	maxTelling = 16
 )

@@ -2,12 +2,13 @@ package importer
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 
 	"likectl/pkg/ids"
-	"likectl/pkg/likes"
 )
 
 // The Reader represents each text id by a handle: a temporary number that does not depend on the store. The Import
@@ -17,11 +18,10 @@ var (
 	// objectID matches an id as mongoexport writes it in CSV.
 	objectID = regexp.MustCompile(`^ObjectI[dD]\(["']?([0-9a-f]{24})["']?\)$`)
 	// mangled matches text ids that are valid, but were probably damaged by a spreadsheet or a script.
-	mangled = regexp.MustCompile(`^(\d+\.0|\d([.,]\d+)?[eE]\+\d+|(ObjectI[dD]|UUID)\(.*\)|b'.*'|=".*"|#N/A|#NAME\?|#REF!|\[object Object\])$`)
+	mangled = regexp.MustCompile(`^(\d+\.0+|\d[eE]\+\d+|\d[.,]\d+[eE]\+?\d+|(ObjectI[dD]|UUID)\(.*\)|b'.*'|=".*"|#N/A|#NAME\?|#REF!|\[object Object\])$`)
 )
 
-// Mangled counts the text ids or topics that look damaged by an export, such as 4711.0 or NaN. They are
-// imported as they are.
+// Mangled counts the values that look damaged by an export, and are imported as they are.
 type Mangled struct {
 	N     int64
 	First string
@@ -36,15 +36,6 @@ func (m *Mangled) add(text []byte) {
 		m.First = string(text)
 	}
 }
-
-func (m *Mangled) observe(id []byte) {
-	if looksMangled(id) {
-		m.add(id)
-	}
-}
-
-// Mangled reports how many of the text ids read so far look damaged.
-func (r *Reader) Mangled() Mangled { return r.schema.mangled }
 
 // parseText validates a text id and returns its handle, a temporary number that stands for it.
 func parseText(kind ids.Kind, text string) (int64, error) {
@@ -63,8 +54,12 @@ func (r *Reader) id(f field) (int64, error) {
 	if err := r.checkNotList(f); err != nil {
 		return 0, err
 	}
+	if !r.config.ExactIDs && looksMangled(r.fields[f]) {
+		return 0, ambiguousError{fmt.Errorf("%q looks damaged by the export, and may stand for another id or for several; export the column again as text; "+
+			"if it means a missing id, leave out such rows with --where; if the ids are really written so, add --exact-ids", clip(r.fields[f]))}
+	}
+
 	r.texts[kind] = r.config.Text.Normalize(string(r.fields[f]))
-	r.schema.mangled.observe(r.fields[f])
 	return parseText(kind, r.texts[kind])
 }
 
@@ -108,13 +103,10 @@ func (d *delimited) split(row []byte) (state quoting) {
 	return state
 }
 
-// names appends the text ids of the row just read: first the user id, then the item id.
-func (r *Reader) names(names []ids.Name, m *likes.Mutation) []ids.Name {
-	if r.config.Text.Users && m.Op != likes.Add {
-		names = append(names, ids.Name{Kind: ids.Users, Text: r.texts[ids.Users]})
+// idText returns an id as users know it.
+func (r *Reader) idText(kind ids.Kind, key int64, texts textIDs) string {
+	if !r.config.Text.Of(kind) {
+		return fmt.Sprint(key)
 	}
-	if r.config.Text.Items {
-		names = append(names, ids.Name{Kind: ids.Items, Text: r.texts[ids.Items]})
-	}
-	return names
+	return cmp.Or(texts[kind], fmt.Sprintf("(key %d)", key)) // a failover has lost the text
 }

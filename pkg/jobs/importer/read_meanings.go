@@ -2,6 +2,7 @@ package importer
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"likectl/pkg/store"
@@ -70,20 +71,41 @@ var (
 	typeName = regexp.MustCompile(`(type|kind|class|model|table)(id|name|code)?$`)
 	// aboutClient matches the names of columns that describe where a click came from.
 	aboutClient = regexp.MustCompile(`^(device|client|browser|os|platform|source|referr?er|useragent|network|connection|app|ip|geo|sync|notif|push|email)`)
+	// isUserObject and isItemObject match the names of inner objects that describe a row's user or item, and not the row.
+	isUserObject = regexp.MustCompile(`^(user|author|owner|actor|account|profile|member|voter|liker|creator|by|follower|followee|blocker|blocked)s?$`).MatchString
+	isItemObject = regexp.MustCompile(`^(item|post|article|comment|video|photo|product|object|target|subject)s?$`).MatchString
 	// freeText matches the names of columns in which any word may stand, or only ids and times.
 	freeText = regexp.MustCompile(`(title|name|text|body|content|slug|tags?|label|description|comment|note|summary|excerpt|category|url|login|author|user|id|at)$`)
 )
 
-// meaningOf returns what a column of that name may say about the rows of a table.
+// meaningOf returns what a column of that name may say about the rows of a table. A nested member, or a column with its
+// table's name in front, means what it would without the nesting, unless it describes something else than the row.
 func meaningOf(table store.CatalogTable, name string) meaning {
 	name, _, _ = strings.Cut(fold(name), ".$") // MongoDB's wrappers
+	path := strings.Split(name, ".")
+	outer := path[:len(path)-1]
+	m := meaningOfWord(table, path[len(path)-1])
+
+	switch {
+	case m == withdrawn:
+		return m
+	case slices.ContainsFunc(outer, isUserObject), slices.ContainsFunc(outer, aboutClient.MatchString):
+		return nothing
+	case table == "" && m != typed && slices.ContainsFunc(outer, isItemObject):
+		return min(m, unknown) // an item's score or status may differ between rows
+	default:
+		return m
+	}
+}
+
+func meaningOfWord(table store.CatalogTable, name string) meaning {
 	words := vocabularies[table]
 	switch {
 	case words.withdrawn.MatchString(name):
 		return withdrawn
 	case words.valid.MatchString(name):
 		return valid
-	case name == "", strings.Contains(name, "."), aboutClient.MatchString(name):
+	case name == "", aboutClient.MatchString(name):
 		return nothing
 	case words.variant.MatchString(name):
 		return variant

@@ -52,11 +52,11 @@ func (r *Reader) understood(f field, m likes.Mutation) string {
 	isTotal := m.Op == likes.Add
 	switch {
 	case f == userID && !isTotal:
-		return r.idText(ids.Users, int64(m.Edge.User))
+		return r.idText(ids.Users, int64(m.Edge.User), r.texts)
 	case f == itemType:
 		return r.types.Name(m.Edge.Item.Type)
 	case f == itemID:
-		return r.idText(ids.Items, int64(m.Edge.Item.ID))
+		return r.idText(ids.Items, int64(m.Edge.Item.ID), r.texts)
 	case f == action && !isTotal:
 		return m.Op.String()
 	case f == likedAt && !isTotal && !r.at.IsZero():
@@ -87,12 +87,4 @@ func (r *Reader) understoodInCatalog(f field) string {
 	default:
 		return string(r.fields[f])
 	}
-}
-
-// idText returns an id of the current row as text.
-func (r *Reader) idText(kind ids.Kind, id int64) string {
-	if r.config.Text.Of(kind) {
-		return r.texts[kind]
-	}
-	return strconv.FormatInt(id, 10)
 }

@@ -194,6 +194,10 @@ func (r *Reader) action() (likes.Op, error) {
 const maxTotals = 2_000_000
 
 func (r *Reader) readTotal(e likes.Edge) error {
+	if r.config.Compared {
+		return ambiguousError{errors.New("it is a starting total, and only likes and other reactions of users can be compared")}
+	}
+
 	text := r.fields[count]
 	if !r.config.Totals || isNull(text) || !isNull(r.fields[userID]) {
 		return fmt.Errorf("counter %v is a tally, which is imported only as a starting total: "+

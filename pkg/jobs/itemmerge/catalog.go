@@ -33,12 +33,22 @@ func (s Stores) WriteCatalog(ctx context.Context, w store.CatalogWriter, b store
 	if err != nil {
 		return store.CatalogResult{}, err
 	}
+
 	var merged []int
+	var revived []likes.Item
 	for i, r := range b.Rows {
-		if paths[r.Item] != nil && revives(r) {
-			b.Rows[i].State, merged = 0, append(merged, i)
+		switch {
+		case revives(r) && paths[r.Item] != nil:
+			b.Rows[i].State = 0
+			merged = append(merged, i)
+		case revives(r) && !b.NeverWiden:
+			revived = append(revived, r.Item)
 		}
 	}
+	if _, err := s.announceRestores(ctx, revived...); err != nil {
+		return store.CatalogResult{}, err
+	}
+
 	result, err := w.WriteCatalog(ctx, b)
 	result.Merged = merged
 	return result, err
@@ -46,15 +56,21 @@ func (s Stores) WriteCatalog(ctx context.Context, w store.CatalogWriter, b store
 
 // PutItem changes an item. Restoring a merged item ends its merge. Only Catalog and Records are needed.
 func (s Stores) PutItem(ctx context.Context, change store.ItemChange) (now visibility.Item, changed bool, err error) {
-	if change.State == visibility.Deleted { // an earlier release or an interrupted request may have restored it
-		if err := s.endRestored(ctx, change.Item); err != nil {
-			return now, false, err
-		}
+	var restored []likes.Item
+	switch change.State {
+	case visibility.Deleted: // an earlier release or an interrupted request may have restored it
+		err = s.endRestored(ctx, change.Item)
+	case visibility.Live, visibility.Hidden:
+		restored, err = s.announceRestores(ctx, change.Item)
 	}
-	if now, changed, err = s.Catalog.PutItem(ctx, change); err != nil || change.State == 0 || change.State == visibility.Deleted {
+	if err != nil {
+		return now, false, err
+	}
+
+	if now, changed, err = s.Catalog.PutItem(ctx, change); err != nil {
 		return now, changed, err
 	}
-	if err := s.endRestored(ctx, change.Item); err != nil {
+	if err := s.endRestored(ctx, restored...); err != nil {
 		return now, changed, likes.Errorf(likes.ErrUncertain, "the item is stored, but it may still count as merged: %s", err.Error())
 	}
 	return now, changed, nil

@@ -25,7 +25,7 @@ type Records struct {
 }
 
 // record describes an item's merge. The zero record means that the item was not merged. A finished record without a
-// target means that the item was restored.
+// target means that the item was restored, after a merge or a deletion.
 type record struct {
 	into     likes.Item
 	finished bool

@@ -15,8 +15,18 @@ import (
 // MergedUsers maps each given user whose merge has finished to the user who now has their data. It omits a user whose
 // target was erased, or whom an earlier release merged. The stores refuse those like any erased user.
 func (s Stores) MergedUsers(ctx context.Context, users []likes.UserID) (map[likes.UserID]likes.UserID, error) {
+	return s.userTargets(ctx, tables.UserMerges, users)
+}
+
+// MergingUsers is like [Stores.MergedUsers], for the merges that are announced or running.
+func (s Stores) MergingUsers(ctx context.Context, users []likes.UserID) (map[likes.UserID]likes.UserID, error) {
+	return s.userTargets(ctx, tables.Erasures, users)
+}
+
+// userTargets reads the column into_id of a table whose key is a user's hash.
+func (s Stores) userTargets(ctx context.Context, table *tables.Table, users []likes.UserID) (map[likes.UserID]likes.UserID, error) {
 	db, targets := s.Records.Databases[0], map[likes.UserID]likes.UserID{}
-	if some, err := db.Scan(ctx, tables.UserMerges, nil, 1); err != nil || len(some) == 0 {
+	if some, err := db.Scan(ctx, table, nil, 1); err != nil || len(some) == 0 {
 		return targets, err
 	}
 	secret, err := db.HashKey(ctx)
@@ -28,10 +38,10 @@ func (s Stores) MergedUsers(ctx context.Context, users []likes.UserID) (map[like
 		hash := secret.Hash(user)
 		byKey[tables.Row{Bytes: string(hash[:])}] = user
 	}
-	rows, err := db.Get(ctx, tables.UserMerges, slices.Collect(maps.Keys(byKey)))
+	rows, err := db.Get(ctx, table, slices.Collect(maps.Keys(byKey)))
 	for _, row := range rows {
-		if into := likes.UserID(row.N[1]); into != 0 {
-			targets[byKey[tables.UserMerges.Key(row)]] = into
+		if into := likes.UserID(row.N[table.Index("into_id")]); into != 0 {
+			targets[byKey[table.Key(row)]] = into
 		}
 	}
 	return targets, err

@@ -31,7 +31,8 @@ select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint 
 	notWidenedSQL = `(
 	select count(*) from w cross join lateral (
 		select from items where item_type = w.type and item_id = w.item
-			and (nullif(lvl, 0) < level or nullif(st, 0) < state or hide < hide_counts or nullif(usr, 0) <> nullif(owner_id, 0)) offset 0) stored
+			and (nullif(lvl, 0) < level or nullif(st, 0) < state or hide < hide_counts or ($13::bool[])[n] < locked
+				or nullif(usr, 0) <> nullif(owner_id, 0)) offset 0) stored
 	where $14::bool)`
 
 	// mergedItemSQL computes the new values of an item that already exists. Fields that the input row omits keep
@@ -43,7 +44,8 @@ select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint 
 				then excluded.owner_id else i.owner_id end,
 			greatest(coalesce(nullif(($5::smallint[])[n], 0), i.level), case when $14::bool then i.level end),
 			greatest(coalesce(nullif(($6::smallint[])[n], 0), i.state), case when $14::bool then i.state end),
-			coalesce(($7::bool[])[n], i.hide_counts) or $14::bool and i.hide_counts, coalesce(($13::bool[])[n], i.locked)
+			coalesce(($7::bool[])[n], i.hide_counts) or $14::bool and i.hide_counts,
+			coalesce(($13::bool[])[n], i.locked) or $14::bool and i.locked
 		from (select ((select by_key from positions) -> (i.item_type || ':' || i.item_id))::int as n offset 0) p)`
 
 	bulkItemsSQL = `

@@ -32,8 +32,8 @@ func RunBulk(t *testing.T, s BulkStore, reference store.Catalog) {
 
 func bulkNeverWidens(t *testing.T, s BulkStore) {
 	item := likes.Item{Type: 3, ID: 88088}
-	open := store.CatalogRow{Level: visibility.Public, State: visibility.Live, HideCounts: new(false)}
-	closed := store.CatalogRow{Level: visibility.Followers, State: visibility.Hidden, HideCounts: new(true)}
+	open := store.CatalogRow{Level: visibility.Public, State: visibility.Live, HideCounts: new(false), Locked: new(false)}
+	closed := store.CatalogRow{Level: visibility.Followers, State: visibility.Hidden, HideCounts: new(true), Locked: new(true)}
 	for n, step := range []struct {
 		rows       []store.CatalogRow
 		neverWiden bool
@@ -44,9 +44,10 @@ func bulkNeverWidens(t *testing.T, s BulkStore) {
 		{[]store.CatalogRow{closed, open}, true, closed, 0},
 		{[]store.CatalogRow{open}, true, closed, 1},
 		{[]store.CatalogRow{{HideCounts: new(false)}}, true, closed, 1},
+		{[]store.CatalogRow{{Locked: new(false)}}, true, closed, 1},
 		{[]store.CatalogRow{{User: 7, Topic: new("news")}}, true, closed, 0},
 		{[]store.CatalogRow{{User: 8}}, true, closed, 1},
-		{[]store.CatalogRow{{Level: visibility.Private, State: visibility.Live}}, true, store.CatalogRow{Level: visibility.Private, State: visibility.Hidden, HideCounts: new(true)}, 1},
+		{[]store.CatalogRow{{Level: visibility.Private, State: visibility.Live}}, true, store.CatalogRow{Level: visibility.Private, State: visibility.Hidden, HideCounts: new(true), Locked: new(true)}, 1},
 		{[]store.CatalogRow{closed, open}, false, open, 0},
 	} {
 		for i := range step.rows {
@@ -58,7 +59,7 @@ func bulkNeverWidens(t *testing.T, s BulkStore) {
 
 		facts := bulkFacts(t, s, 0, item)[0]
 		require.NotEqualValues(t, 8, facts.Owner)
-		require.Equal(t, step.want, store.CatalogRow{Level: facts.Level, State: facts.State, HideCounts: &facts.HideCounts}, "step %d", n)
+		require.Equal(t, step.want, store.CatalogRow{Level: facts.Level, State: facts.State, HideCounts: &facts.HideCounts, Locked: &facts.Locked}, "step %d", n)
 	}
 }
 

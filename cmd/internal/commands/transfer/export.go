@@ -27,6 +27,8 @@ type exportOptions struct {
 	// Counter and User, if set, limit the export to the edges of that counter or user.
 	Counter string
 	User    string
+	// SkipDeleted leaves out the edges of deleted items.
+	SkipDeleted bool
 	// Pseudonymise puts pseudonyms in place of user ids.
 	Pseudonymise pseudonymOptions
 	// NoWait leaves out acknowledged operations that still wait in the log or the spool.
@@ -78,6 +80,7 @@ see whether the export is complete.
 	set.StringVar(&kind, "kind", "likes", "what to write {likes|items|blocks|follows}")
 	set.StringVar(&o.Counter, "counter", "", "only this counter's edges: likes, saves or a configured set; default: all")
 	set.StringVar(&o.User, "user", "", "only the edges of the user with this `ID`")
+	set.BoolVar(&o.SkipDeleted, "skip-deleted", false, "leave out the likes of deleted items")
 	set.BoolVar(&o.NoWait, "no-wait", false, "do not wait for acknowledged likes that are still in the log or the spool")
 	set.BoolVar(&o.Replica, "replica", false, "read the likes from each database's replica_dsn, once it has caught up")
 	for flag, values := range map[string][]string{
@@ -89,8 +92,10 @@ see whether the export is complete.
 		if o.Format, err = formatOf(format, o.Path, cmd.OutOrStdout()); err != nil {
 			return err
 		}
-		if err := o.CheckUser(o.User); err != nil && set.Changed("user") {
-			return cli.Usagef("--user: %w", err)
+		if set.Changed("user") {
+			if err := o.CheckUser(cmd.Context(), o.User); err != nil {
+				return cli.Usagef("--user: %w", err)
+			}
 		}
 		if o.Path == "" {
 			return cli.Usagef("--out is empty, want a file, or - for standard output")
@@ -104,8 +109,8 @@ see whether the export is complete.
 		if o.Kind, err = importer.ParseTable(kind); err != nil {
 			return cli.Usagef("--kind: %w", err)
 		}
-		if o.Kind != "" && (o.Counter+o.User+o.Pseudonymise.SaltFile != "" || o.Format == export.Parquet) {
-			return cli.Usagef("--kind %s writes all rows as csv or jsonl, and takes none of --counter, --user and --pseudonymise", kind)
+		if o.Kind != "" && (o.Counter+o.User+o.Pseudonymise.SaltFile != "" || o.SkipDeleted || o.Format == export.Parquet) {
+			return cli.Usagef("--kind %s writes all rows as csv or jsonl, and takes none of --counter, --user, --skip-deleted and --pseudonymise", kind)
 		}
 		if o.Replica && (o.Kind != "" || o.User != "") {
 			return cli.Usagef("--replica is for an export of all users' likes, and takes neither --kind nor --user")

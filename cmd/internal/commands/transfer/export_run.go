@@ -99,9 +99,11 @@ func writeExport(ctx context.Context, out, errOut io.Writer, o exportOptions, s 
 	if err != nil {
 		return export.Summary{}, err
 	}
-	work, err := export.New(s.Walker, out, export.Config{
-		Counter: counter, User: user, Format: o.Format, Types: s.Types, Pseudonyms: pseudonyms, IDs: s.IDs,
-	})
+	config := export.Config{Counter: counter, User: user, Format: o.Format, Types: s.Types, Pseudonyms: pseudonyms, IDs: s.IDs}
+	if o.SkipDeleted {
+		config.SkipDeleted = s
+	}
+	work, err := export.New(s.Walker, out, config)
 	if err != nil {
 		return export.Summary{}, err
 	}

@@ -28,7 +28,7 @@ type importOptions struct {
 	// Skip makes the import skip bad lines instead of stopping at the first.
 	Skip   bool
 	DryRun bool
-	// Widen lets rows of items make stored items more visible.
+	// Widen lets rows of items, blocks and follows lift stored restrictions.
 	Widen bool
 	compareOptions
 	// Batch is the number of lines sent to the store in one call, from 1 to likes.MaxApply.
@@ -77,12 +77,13 @@ A row never undoes a later like or unlike that the service already has.
 Importing the same rows again changes nothing. If the import is interrupted, or the
 source has new rows, run it again.
 
---compare writes nothing. It lists the likes that only the source or only the service
-has, and exits with 1 if there are any. --repair then makes the service agree. Neither
-touches a click that came after the source was read.
+--compare writes nothing. It lists the likes that one side lacks or has with another
+time, and exits with 1 if there are any. --repair imports these differences. Neither
+touches a deleted item, or a click that came after the source was read.
 
 --kind imports the rows that decide who sees what. They have no time: a later row
-wins, and overwrites what the service has. Only --widen makes an item more visible.
+wins, and overwrites what the service has. Only --widen makes an item more visible or
+unlocks it. After the first import, only --widen adds a follow or lifts a block.
 
   items     item_type, item_id, and any of owner_id, visibility, state, counts, topic, locked
   blocks    blocker_id or an item, blocked_id, action (block or unblock)
@@ -92,7 +93,7 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
   likectl import votes.csv --columns user_id=UserId,item_id=PostId,liked_at=Created --item-type post
   likectl import likes.tsv --no-header --columns user_id=1,item_id=2,liked_at=4 --item-type post
   likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post
-  likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post --compare
+  likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post --compare --differences diff.csv
   likectl import votes.csv --columns counter=v --map counter:1=upvote,-1=downvote --where gone_at=
   likectl import posts.csv --kind items --columns item_id=id,owner_id=author --item-type post
   zcat old.csv.gz | likectl import - --on-error skip --output json
@@ -114,7 +115,7 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
 	set.StringVar(&format, "format", "", "format of the input {csv|tsv|jsonl|json|parquet}; default: found from its content")
 	set.StringVar(&onError, "on-error", "stop", "what to do at a bad line {stop|skip}")
 	set.BoolVar(&o.DryRun, "dry-run", false, "read and check the whole input and show its first rows, apply nothing")
-	set.BoolVar(&o.Widen, "widen", false, "let rows make stored items or their counts more visible, and change their owners")
+	set.BoolVar(&o.Widen, "widen", false, "let rows make stored items more visible, unlock them or change their owners, and add follows or lift blocks after the first import")
 	set.IntVar(&o.Batch, "batch", importer.DefaultConfig().Batch, "lines in one call, 1 to 1000")
 	set.BoolVar(&o.Create, "create", false, "make a new SQLite store in the data folder if there is none")
 	cli.OutputFlag(cmd, &o.Output)
@@ -147,8 +148,8 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
 		if o.Create && cmd.Flags().Changed("admin") {
 			return cli.Usagef("--admin and --create exclude each other: the server has its store")
 		}
-		if o.Widen && o.Reading.Table != store.ItemsTable {
-			return cli.Usagef("--widen is for --kind items")
+		if o.Widen && o.Reading.Table == "" {
+			return cli.Usagef("--widen is for --kind items, blocks and follows")
 		}
 		if o.compareOptions, err = comparing(o); err != nil {
 			return err
@@ -174,6 +175,11 @@ func (o *importOptions) setSource(args []string) error {
 		o.Path = args[0]
 		return nil
 	}
+}
+
+// isOfPairs reports whether the rows are blocks or follows.
+func (o importOptions) isOfPairs() bool {
+	return o.Reading.Table == store.BlocksTable || o.Reading.Table == store.FollowsTable
 }
 
 // name returns the name of the input for use in messages.

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,19 +16,26 @@ import (
 	"likectl/cmd/internal/service"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/base/retry"
+	"likectl/pkg/config"
 	"likectl/pkg/jobs/importer"
 )
 
 // An application writes each click twice, so one side has it first.
 const (
-	// sourceDelay is how long a click may take from the service to the source.
-	sourceDelay = 2 * time.Second
+	// commitDelay is how long a click may take from the service's response to the source.
+	commitDelay = 2 * time.Second
 	// serviceDelay is how long a click may take from the source to the service.
 	serviceDelay = 5 * time.Second
 )
 
-// minUnlikes is the number of likes that a repair may remove however few rows its source has.
-const minUnlikes = 100
+// sourceDelay is how long a click may take from its timestamp in the service to the source. A write gets that timestamp
+// after its wait in a burst, and then has the time of one request. The command may lack the servers' own setting.
+func sourceDelay(cfg config.Config) time.Duration {
+	return max(cfg.HTTP.RequestTimeout, config.Default().HTTP.RequestTimeout) + commitDelay
+}
+
+// fewUnlikes is the number of likes that a repair may remove without --max-unlikes.
+const fewUnlikes = 100
 
 // compareOptions holds the options of --compare.
 type compareOptions struct {
@@ -35,6 +44,8 @@ type compareOptions struct {
 	AsOf time.Time
 	// MaxUnlikes limits the likes that a repair removes. Zero selects the default.
 	MaxUnlikes int64
+	// Differences is the file that gets all differences, or "".
+	Differences string
 }
 
 // addComparingFlags adds the flags of a comparison, and returns a function that parses them.
@@ -42,10 +53,11 @@ func addComparingFlags(cmd *cobra.Command) func(importOptions) (compareOptions, 
 	var c compareOptions
 	var asOf string
 	set := cmd.Flags()
-	set.BoolVar(&c.Compare, "compare", false, "write nothing, and list the likes that only the source or only the service has")
+	set.BoolVar(&c.Compare, "compare", false, "write nothing, and list the likes that one side lacks or has with another time")
 	set.BoolVar(&c.Repair, "repair", false, "compare, and make the service agree with the source")
 	set.StringVar(&asOf, "as-of", "", "`TIME` at which the export of a compared file or pipe began, or how long ago, such as 10m")
-	set.Int64Var(&c.MaxUnlikes, "max-unlikes", 0, "let --repair remove up to `N` likes; default: as many as the source has rows, or 100")
+	set.Int64Var(&c.MaxUnlikes, "max-unlikes", 0, "let --repair remove up to `N` likes; default: 100, and no click that is newer than all rows")
+	set.StringVar(&c.Differences, "differences", "", "write all differences that --compare or --repair finds to this CSV `FILE`")
 
 	return func(o importOptions) (_ compareOptions, err error) {
 		now := time.Now()
@@ -55,8 +67,10 @@ func addComparingFlags(cmd *cobra.Command) func(importOptions) (compareOptions, 
 		}
 
 		switch {
-		case !c.Compare && asOf != "", !c.Repair && set.Changed("max-unlikes"):
-			return c, cli.Usagef("--as-of is for --compare and --repair, and --max-unlikes for --repair")
+		case !c.Compare && asOf+c.Differences != "", !c.Repair && set.Changed("max-unlikes"):
+			return c, cli.Usagef("--as-of and --differences are for --compare and --repair, and --max-unlikes for --repair")
+		case c.Differences == "-", isSameFile(c.Differences, o.Path), c.Differences != "" && isSameFile(filepath.Dir(c.Differences), o.Config.Data):
+			return c, cli.Usagef("--differences needs a file of its own outside the data folder, and not %s", c.Differences)
 		case c.Compare && o.Reading.Table != "":
 			return c, cli.Usagef("--compare and --repair are for likes, and not for %s", o.Reading.Table)
 		case c.Compare && o.Create:
@@ -70,18 +84,24 @@ func addComparingFlags(cmd *cobra.Command) func(importOptions) (compareOptions, 
 	}
 }
 
+func isSameFile(a, b string) bool {
+	first, errFirst := os.Stat(a)
+	second, errSecond := os.Stat(b)
+	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
+}
+
 // compare compares the source with the service, repairs the service if the options say so, and prints a report.
 func compare(ctx context.Context, s importStreams, o importOptions) (err error) {
 	began := time.Now()
-	if err := o.describe(ctx); err != nil {
-		return err
-	}
 	service, err := o.Open(ctx, service.Options{Register: o.Repair && !o.DryRun})
 	if err != nil {
 		return cli.Unchanged(err)
 	}
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
 
+	if err := o.describe(service.Description); err != nil {
+		return err
+	}
 	c := &comparison{importOptions: o, importStreams: s, service: service, began: began}
 	err = c.run(ctx)
 	if err != nil && ctx.Err() != nil {
@@ -108,10 +128,10 @@ func (c *comparison) run(ctx context.Context) error {
 	}
 	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
 
-	config := importer.DefaultConfig()
-	config.Batch = c.Batch
-	config.Skip = c.Skip
-	if c.work, err = importer.NewComparison(c.reader, c.service, c.service.IDs.Resolver, c.snapshot, config); err != nil {
+	tuning := importer.DefaultConfig()
+	tuning.Batch = c.Batch
+	tuning.Skip = c.Skip
+	if c.work, err = importer.NewComparison(c.reader, c.service, c.service.IDs.Resolver, c.snapshot, tuning); err != nil {
 		return err
 	}
 	defer c.work.Close()
@@ -122,14 +142,11 @@ func (c *comparison) run(ctx context.Context) error {
 	}
 	_ = in.close() // its transaction would hold back vacuum
 
-	bar := c.progress("likes compared", read.Lines)
-	found, err := c.work.Compare(ctx)
-	bar.Stop()
-	if err != nil {
+	r := c.newReport(read)
+	if err := c.findDifferences(ctx, r); err != nil {
 		return cli.Unchanged(fmt.Errorf("compare %s: %w", c.name(), err))
 	}
 
-	r := c.newReport(read, found)
 	refusal := c.checkRepair(r)
 	if c.Repair && !c.DryRun && refusal == nil {
 		if err := c.repair(ctx, r); err != nil {
@@ -138,6 +155,24 @@ func (c *comparison) run(ctx context.Context) error {
 	}
 	r.Seconds = rounded(time.Since(c.began))
 	return cmp.Or(r.print(c.out, c.Output), refusal, c.verdict(r))
+}
+
+// findDifferences completes the report, and writes the file of --differences.
+func (c *comparison) findDifferences(ctx context.Context, r *comparisonReport) error {
+	file, err := createDifferences(c.Differences)
+	if err != nil {
+		return cli.Usagef("--differences: %w", err)
+	}
+
+	bar := c.progress("likes compared", r.Lines)
+	outcome, err := c.work.Compare(ctx, func(d importer.Difference) error {
+		r.addDifference(d)
+		return file.add(d)
+	})
+	bar.Stop()
+
+	r.addOutcome(outcome)
+	return file.finish(err)
 }
 
 func (c *comparison) progress(unit string, total int64) *progress.Reporter {
@@ -154,7 +189,7 @@ func (c *comparison) open(ctx context.Context) (*input, error) {
 
 	// A query waits, so that it has every click before the command's start.
 	if c.From != "" {
-		if err := retry.Sleep(ctx, sourceDelay-time.Since(c.began)); err != nil {
+		if err := retry.Sleep(ctx, sourceDelay(c.Config)-time.Since(c.began)); err != nil {
 			return nil, err
 		}
 	}
@@ -167,13 +202,13 @@ func (c *comparison) open(ctx context.Context) (*input, error) {
 		return nil, unread(ctx, c.importOptions, err)
 	}
 
-	c.snapshot = snapshotOf(in, start, c.AsOf)
+	c.snapshot = snapshotOf(in, start, c.AsOf, sourceDelay(c.Config))
 	return in, nil
 }
 
 func (c *comparison) openReader(ctx context.Context, in *input) (err error) {
 	reading := c.Reading
-	reading.Unranked = true
+	reading.Compared = true
 	if in.rows == nil { // only a file's dates need a first pass, since nothing is written before the last row
 		if reading, err = in.survey(ctx, c.err, reading, c.Skip); err != nil {
 			return err
@@ -185,20 +220,20 @@ func (c *comparison) openReader(ctx context.Context, in *input) (err error) {
 
 // snapshotOf says when an open source was read. Only a query shows that. A file was read some time before it was last
 // written, and a pipe may come from a file.
-func snapshotOf(in *input, start, asOf time.Time) importer.Snapshot {
-	s := importer.Snapshot{Complete: start.Add(-sourceDelay), Settled: time.Now().Add(serviceDelay)}
+func snapshotOf(in *input, start, asOf time.Time, delay time.Duration) importer.Snapshot {
+	s := importer.Snapshot{Complete: start.Add(-delay), Settled: time.Now().Add(serviceDelay)}
 	switch {
 	case in.rows != nil:
 		lag, known := in.rows.Lag()
 		s.Complete = start.Add(-lag)
 		s.Certain = known
 	case in.file != nil && in.modified.Before(start):
-		s.Complete = in.modified.Add(-sourceDelay)
+		s.Complete = in.modified.Add(-delay)
 		s.Settled = in.modified.Add(serviceDelay)
 	}
 
 	if !asOf.IsZero() {
-		s.Complete = asOf.Add(-sourceDelay)
+		s.Complete = asOf.Add(-delay)
 		s.Certain = true
 	}
 	return s
@@ -226,27 +261,35 @@ func (c *comparison) read(ctx context.Context, total int64) (importer.Summary, e
 	return read, err
 }
 
-// checkRepair refuses a repair from a source that seems incomplete, since it would remove the likes that the source lacks.
+// checkRepair refuses a repair from a source that seems incomplete or outdated, since it would undo what the source lacks.
 func (c *comparison) checkRepair(r *comparisonReport) error {
 	if !c.Repair {
 		return nil
 	}
-	unlikes := r.Repair.Unlikes
-	limit := cmp.Or(c.MaxUnlikes, max(r.Lines+r.Filtered, minUnlikes))
+	unlikes, late := r.Repair.Unlikes, r.Repair.LateClicks
+	needed := max(unlikes, late)
+
+	var doubt string
 	switch {
 	case r.Skipped > 0 && unlikes > 0:
 		return cli.Usagef("%s has %s, whose likes a repair might remove; nothing was changed; correct them, or leave them out with --where",
 			c.name(), cli.Count(r.Skipped, "bad line"))
-	case unlikes > limit:
-		return cli.Usagef("the repair would remove %s, and %s has %s; nothing was changed; give it the whole table, "+
-			"or if those likes are wrong, add --max-unlikes %d", cli.Count(unlikes, "like"), c.name(), cli.Count(r.Lines, "row"), unlikes)
+	case needed <= c.MaxUnlikes:
+		return nil
+	case late > 0:
+		doubt = fmt.Sprintf("undo %s newer than every row of %s, which may be outdated, and remove %s in all",
+			cli.Count(late, "click"), c.name(), cli.Count(unlikes, "like"))
+	case unlikes > cmp.Or(c.MaxUnlikes, fewUnlikes):
+		doubt = fmt.Sprintf("remove %s, so %s may be only a part of the table", cli.Count(unlikes, "like"), c.name())
 	default:
 		return nil
 	}
+	return cli.Usagef("the repair would %s; nothing was changed; --differences FILE lists all changes; "+
+		"if they are right, add --max-unlikes %d, or more if clicks go on", doubt, needed)
 }
 
 func (c *comparison) repair(ctx context.Context, r *comparisonReport) error {
-	total := r.Repair.Likes + r.Repair.Unlikes
+	total := r.Repair.Likes + r.Repair.Unlikes + r.Repair.Times
 	bar := c.progress("repairs", total)
 	sum, err := c.work.Repair(ctx)
 	bar.Stop()
@@ -260,7 +303,7 @@ func (c *comparison) repair(ctx context.Context, r *comparisonReport) error {
 
 // verdict returns an error if differences remain.
 func (c *comparison) verdict(r *comparisonReport) error {
-	differences := cli.Count(r.OnlySource.Count+r.OnlyLikectl.Count, "like")
+	differences := cli.Count(r.differences(), "like")
 	const whenRead = "--as-of TIME, the time at which its export began"
 	switch {
 	case r.Agree:

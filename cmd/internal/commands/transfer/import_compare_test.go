@@ -106,7 +106,7 @@ func TestARepairUndoesNoLaterClick(t *testing.T) {
 	const table = "user_id,item_id,liked_at\nboth,x,2025-01-01\nleftLater,x,2025-01-01\nlostLike,x,2025-01-01\nunknown,new,2025-01-02\n"
 	before := storedLikes(t, data)
 
-	for flags, code := range map[string]int{"--compare": cli.Failure, "--compare --repair --as-of 10m --dry-run": cli.OK} {
+	for flags, code := range map[string]int{"--compare": cli.Failure, "--compare --repair --as-of 10m --max-unlikes 2 --dry-run": cli.OK} {
 		r, _ := compared(t, data, table, code, plainFlags(t, strings.Fields(flags)...)...)
 		require.Equal(t, []string{"lostLike", "unknown"}, users(r.OnlySource))
 		require.Equal(t, []string{"imported", "lostUnlike"}, users(r.OnlyLikectl))
@@ -124,7 +124,7 @@ func TestARepairUndoesNoLaterClick(t *testing.T) {
 	require.Regexp(t, "leaves out 2 differences.*--as-of", message)
 	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostUnlike likes x", "unknown likes new", "saver saves x"}, storedLikes(t, data))
 
-	compared(t, data, table, cli.OK, plainFlags(t, "--repair", "--as-of", "10m")...)
+	compared(t, data, table, cli.OK, plainFlags(t, "--repair", "--as-of", "10m", "--max-unlikes", "2")...)
 	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostLike likes x", "unknown likes new", "saver saves x"}, storedLikes(t, data))
 	r, _ := compared(t, data, table, cli.OK, plainFlags(t, "--compare")...)
 	require.True(t, r.Agree)
@@ -176,18 +176,26 @@ func TestAClickOnItsWayToTheServiceIsAwaited(t *testing.T) {
 			require.True(t, time.Now().After(settled))
 			click(t, s, 0, likes.Set, "ian", "y")
 		}}
-		reader, err := importer.OpenReader(strings.NewReader("user_id,item_id\neva,x\nian,y\n"), importer.ReaderConfig{Types: s.Types, Text: s.IDs.Text, ItemType: "post"})
-		require.NoError(t, err)
-		c, err := importer.NewComparison(reader, late, s.IDs.Resolver, importer.Snapshot{Complete: time.Now(), Settled: settled}, importer.DefaultConfig())
-		require.NoError(t, err)
-		defer c.Close()
+		c := readComparison(t, s, late, "user_id,item_id\neva,x\nian,y\n", importer.Snapshot{Complete: time.Now(), Settled: settled})
 
-		_, err = c.Read(t.Context())
+		found, err := c.Compare(t.Context(), func(d importer.Difference) error { return fmt.Errorf("a difference: %+v", d) })
 		require.NoError(t, err)
-		found, err := c.Compare(t.Context())
-		require.NoError(t, err)
-		require.Equal(t, importer.Differences{Equal: 2}, found)
+		require.Equal(t, importer.Outcome{Equal: 2}, found)
 	})
+}
+
+// readComparison returns a comparison that has read a table, and that sees the service through target.
+func readComparison(t *testing.T, s *service.Service, target importer.ComparedStore, table string, snapshot importer.Snapshot) *importer.Comparison {
+	t.Helper()
+	reader, err := importer.OpenReader(strings.NewReader(table), importer.ReaderConfig{Types: s.Types, Text: s.IDs.Text, ItemType: "post", Compared: true})
+	require.NoError(t, err)
+	c, err := importer.NewComparison(reader, target, s.IDs.Resolver, snapshot, importer.DefaultConfig())
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+
+	_, err = c.Read(t.Context())
+	require.NoError(t, err)
+	return c
 }
 
 func TestARepairMendsAWrongMapping(t *testing.T) {
@@ -221,21 +229,18 @@ func TestARepairFollowsVotesThatChangedInPlace(t *testing.T) {
 	require.Equal(t, []string{"ian upvote x"}, storedLikes(t, data), "the table has lost its only downvote")
 	compared(t, data, fmt.Sprintf(rows, 1, 1), cli.OK, voteFlags(t, "--repair")...)
 	require.Equal(t, []string{"eva upvote x", "ian upvote x"}, storedLikes(t, data))
-	compared(t, data, fmt.Sprintf(rows, -1, -1)+"eva,x,1,2025-01-01\nian,x,1,2025-01-03\n", cli.OK, voteFlags(t, "--compare")...)
+
+	// The last of a user's votes counts. Ian's has another time than the stored one.
+	found, _ := compared(t, data, fmt.Sprintf(rows, -1, -1)+"eva,x,1,2025-01-01\nian,x,1,2025-01-03\n", cli.Failure, voteFlags(t, "--compare")...)
+	require.EqualValues(t, 1, found.differences())
+	require.Equal(t, []string{"ian"}, users(found.OtherTime))
 }
 
 func TestAComparisonFollowsMergesAndErasures(t *testing.T) {
 	const table = "user_id,item_id,action,liked_at\neva,old,like,2025-01-01\nian,x,like,2025-01-01\nian,old,unlike,2025-01-02\ntwin,y,like,\ngone,y,like,\njo,z,like,\n"
 	data := t.TempDir()
 	imported(t, data, table, plainFlags(t)...)
-	withService(t, data, func(s *service.Service) {
-		from, err := s.Item(t.Context(), ids.Fresh, "post:old")
-		require.NoError(t, err)
-		into, err := s.Item(t.Context(), ids.Fresh, "post:x")
-		require.NoError(t, err)
-		_, err = s.MergeItems(t.Context(), itemmerge.Request{From: from, Into: into})
-		require.NoError(t, err)
-	})
+	withService(t, data, func(s *service.Service) { mergeItems(t, s, "old", "x") })
 	eraseUser(t, data, "gone", "")
 	eraseUser(t, data, "twin", "jo")
 
@@ -311,7 +316,7 @@ func TestALargeSourceIsComparedThroughAServer(t *testing.T) {
 	rows := strings.TrimPrefix(numbered(1500, 8500), "user_id,item_id\n")
 	table := "user_id,item_id\n" + strings.Repeat(rows, 20) + "stranger,elsewhere\n"
 
-	r, _ := compared(t, data, table, cli.OK, "--admin", admin, "--item-type", "post", "--repair")
+	r, _ := compared(t, data, table, cli.OK, "--admin", admin, "--item-type", "post", "--repair", "--max-unlikes", "1500")
 	require.Equal(t, []int64{4500, 2501, 1500}, []int64{r.Equal, r.OnlySource.Count, r.OnlyLikectl.Count})
 	require.Len(t, r.OnlySource.Examples, 10)
 	r, _ = compared(t, data, "user_id,item_id\n"+rows+"stranger,elsewhere\n", cli.OK, "--admin", admin, "--item-type", "post", "--compare")
@@ -325,7 +330,7 @@ func TestAReplicaIsAsOldAsItsLastCommit(t *testing.T) {
 		in, err := openQuery(t.Context(), dsn, "select 1")
 		require.NoError(t, err)
 		defer func() { require.NoError(t, in.close()) }()
-		return snapshotOf(in, start, time.Time{})
+		return snapshotOf(in, start, time.Time{}, 0)
 	}
 
 	require.NoError(t, fleet.SQL(t, pair.Primary.DSN("postgres"), "create table likes ()"))

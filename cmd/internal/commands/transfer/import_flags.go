@@ -39,6 +39,7 @@ func parseRules(where, mappings, constants, ignored []string) (*importer.Rules, 
 func addReadingFlags(cmd *cobra.Command, counter *string) func() (importer.ReaderConfig, error) {
 	var where, mappings, constants, ignored []string
 	var kind, itemType, zone, timeFormat, defaultTime string
+	var exactIDs bool
 	layout := cli.LayoutFlags(cmd, "user_id=UserId,item_id=PostId,liked_at=Created")
 	set := cmd.Flags()
 	set.StringVar(&kind, "kind", "likes", "what the rows are {likes|items|blocks|follows}")
@@ -46,6 +47,7 @@ func addReadingFlags(cmd *cobra.Command, counter *string) func() (importer.Reade
 	set.StringArrayVar(&mappings, "map", nil, "translate values: `FIELD:OLD=NEW,…`, such as counter:1=upvote,-1=downvote; may be repeated")
 	set.StringArrayVar(&constants, "set", nil, "give all rows `FIELD=VALUE` for a field without a column, such as blocker_id=7; may be repeated")
 	set.StringArrayVar(&ignored, "ignore", nil, "`COLUMNS` such as status or deleted_at that do not change what the rows mean")
+	set.BoolVar(&exactIDs, "exact-ids", false, "take text ids as they are written, even if they look damaged, as 1.2E+17 or NaN do")
 	set.StringVar(&itemType, "item-type", "", "`TYPE` of the items in rows without an item_type")
 	set.StringVar(counter, "counter", "", "counter of rows without one {likes|saves|views|shares}, or a configured one; default: likes")
 	set.StringVar(&zone, "timezone", "", "`ZONE` of times without a UTC offset, such as Europe/Berlin or +05:30; default: UTC")
@@ -54,6 +56,7 @@ func addReadingFlags(cmd *cobra.Command, counter *string) func() (importer.Reade
 
 	return func() (c importer.ReaderConfig, err error) {
 		c.ItemType = itemType
+		c.ExactIDs = exactIDs
 		if c.Layout, err = layout(); err != nil {
 			return c, err
 		}

@@ -1,7 +1,9 @@
 package transfer
 
 import (
+	"fmt"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/cmd/internal/cli"
+	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 )
 
@@ -88,4 +91,18 @@ func TestAMistypedDatabaseURLDoesNotShowItsPassword(t *testing.T) {
 		require.Equal(t, cli.Usage, code, "%v", err)
 		require.NotContains(t, out+errOut+err.Error(), "hunter2")
 	}
+}
+
+func TestWithOnlyADSNAnImportKnowsTheStoresSettings(t *testing.T) {
+	dsn, data := containers.SharedPostgres(t).MigratedDatabase(t, "schema", postgres.SchemaUp), t.TempDir()
+	file := write(t, "likectl.yaml", fmt.Sprintf("postgres: {dsn: %q}\nids: {users: text, items: text}\nitems: {types: {recipe: 1}}\n", dsn))
+	importBack(t, write(t, "first.csv", "user_id,item_type,item_id\nbob,recipe,/rice\n"), "-c", file, "--data", data)
+
+	out, _, _, err := executeImport(t.Context(), strings.NewReader("user_id,item_type,item_id\nann,recipe,/rice\n"), "-", "--dsn", dsn, "--data", data, "--output", "json")
+	require.NoError(t, err)
+	require.EqualValues(t, 1, decode(t, out).Changed)
+
+	out, _, _, err = executeExport(t.Context(), NewExportCmd(), "--user", "ann", "--dsn", dsn, "--data", t.TempDir())
+	require.NoError(t, err)
+	require.Contains(t, out, `"ann",recipe,"/rice"`)
 }

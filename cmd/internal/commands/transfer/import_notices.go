@@ -10,15 +10,21 @@ import (
 	"likectl/pkg/store"
 )
 
-func ignoredAdvice(table store.CatalogTable) string {
+func ignoredAdvice(table store.CatalogTable, found importer.Findings) string {
 	switch table {
 	case "":
-		return "if one of them holds the time or tells likes from unlikes, add --columns liked_at=COLUMN or action=COLUMN, " +
-			"where true and 1 mean like unless --map says otherwise"
+		var advice []string
+		if !found.HasTime {
+			advice = append(advice, "if one of them holds the time, add --columns liked_at=COLUMN; ")
+		}
+		if !found.HasAction {
+			advice = append(advice, "if one of them tells likes from unlikes, add --columns action=COLUMN, where true and 1 mean like unless --map says otherwise; ")
+		}
+		return strings.Join(advice, "")
 	case store.ItemsTable:
-		return "a new item is public, live and without an owner unless --columns names its visibility, state and owner_id"
+		return "a new item is public, live and without an owner unless --columns names its visibility, state and owner_id; "
 	default:
-		return "if one of them marks removed rows, add --columns action=COLUMN and translate its values with --map"
+		return "if one of them marks removed rows, add --columns action=COLUMN and translate its values with --map; "
 	}
 }
 
@@ -33,7 +39,7 @@ func notices(o importOptions, sum importer.Summary, reader *importer.Reader) str
 		fmt.Fprintf(&b, "note: skipped %s above the header\n", cli.Count(int64(found.AboveHeader), "line"))
 	}
 	if len(found.Ignored) > 0 {
-		fmt.Fprintf(&b, "note: ignored the columns %q; %s; --where COLUMN=VALUE imports only some rows\n", found.Ignored, ignoredAdvice(o.Reading.Table))
+		fmt.Fprintf(&b, "note: ignored the columns %q; %s--where COLUMN=VALUE imports only some rows\n", found.Ignored, ignoredAdvice(o.Reading.Table, found))
 	}
 	if found.DoubtfulHeader != "" {
 		fmt.Fprintf(&b, "note: took %q as the header; if it is a row, import again with --no-header\n", found.DoubtfulHeader)
@@ -41,10 +47,6 @@ func notices(o importOptions, sum importer.Summary, reader *importer.Reader) str
 	b.WriteString(catalogNotices(o, sum, found))
 
 	// Ids that look wrong.
-	if mangled := reader.Mangled(); mangled.N > 0 {
-		fmt.Fprintf(&b, "warning: %s may have been damaged by the export, such as %q; ids are taken as they are written, "+
-			"so export the column again as text, or leave out missing ids with --where COLUMN!=\n", cli.Count(mangled.N, "id"), mangled.First)
-	}
 	if found.Lists.N > 0 {
 		fmt.Fprintf(&b, "warning: %s may hold a list of ids, such as %q; a cell is taken as one id, "+
 			"so export one row for each entry\n", cli.Count(found.Lists.N, "cell"), found.Lists.First)
@@ -60,8 +62,8 @@ func notices(o importOptions, sum importer.Summary, reader *importer.Reader) str
 			cli.Count(found.EmptyActions, "row"))
 	}
 	if sum.NotWidened > 0 {
-		fmt.Fprintf(&b, "note: the input would make %s more visible or change the owner, and that was left out; if the input is newer than the store, import it again with --widen\n",
-			cli.Count(sum.NotWidened, "stored item"))
+		fmt.Fprintf(&b, "note: the input would %s, and that was left out; if the input is newer than the store, import it again with --widen\n",
+			widening(o.Reading.Table, sum.NotWidened))
 	}
 	if sum.Erased > 0 && o.Reading.Table == store.ItemsTable {
 		fmt.Fprintf(&b, "note: the owner of %s is erased or merged; a stored item stays with the user who got it in a merge, "+
@@ -82,6 +84,18 @@ func notices(o importOptions, sum importer.Summary, reader *importer.Reader) str
 			"but not over a user's own like or unlike\n", cli.Count(found.Future, "row"))
 	}
 	return b.String()
+}
+
+// widening describes the effect of the rows that need --widen.
+func widening(table store.CatalogTable, rows int64) string {
+	switch table {
+	case store.FollowsTable:
+		return fmt.Sprintf("add %s, which users may have ended since", cli.Count(rows, "follow"))
+	case store.BlocksTable:
+		return "lift " + cli.Count(rows, "block")
+	default:
+		return fmt.Sprintf("lift a restriction or change the owner of %s", cli.Count(rows, "stored item"))
+	}
 }
 
 func contestedNotice(n int64) string {

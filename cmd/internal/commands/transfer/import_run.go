@@ -10,10 +10,12 @@ import (
 
 	"likectl/cmd/internal/cli"
 	"likectl/cmd/internal/service"
+	"likectl/pkg/api/adminapi"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/config"
 	"likectl/pkg/jobs/importer"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 // importTarget describes the store that receives the imported rows.
@@ -54,7 +56,11 @@ func runImport(ctx context.Context, s importStreams, o importOptions) (err error
 	t := &importTarget{open: func() (*service.Service, error) {
 		return o.Open(ctx, service.Options{Create: o.Create, Register: true})
 	}}
-	if err := o.describe(ctx); err != nil {
+	description, err := o.Describe(ctx)
+	if err != nil {
+		return fmt.Errorf("nothing was imported: %w", err)
+	}
+	if err := o.describe(description); err != nil {
 		return err
 	}
 	if o.Admin == "" { // with --admin, the server's settings apply
@@ -64,13 +70,9 @@ func runImport(ctx context.Context, s importStreams, o importOptions) (err error
 }
 
 // describe completes o.Reading with the service's item types, counters and kinds of ids.
-func (o *importOptions) describe(ctx context.Context) error {
-	service, err := o.Describe(ctx)
-	if err != nil {
-		return fmt.Errorf("nothing was imported: %w", err)
-	}
+func (o *importOptions) describe(service adminapi.Description) (err error) {
 	o.Reading.Types = service.Types
-	o.Reading.Text = service.Text
+	o.Reading.Text = service.IDs.Text
 	o.Reading.Groups = service.Groups
 	o.Reading.Format = o.Format
 	o.Reading.Totals = true
@@ -117,6 +119,9 @@ func importInto(ctx context.Context, s importStreams, o importOptions, in *input
 		}
 		defer func() { err = errors.Join(err, to.Close(context.WithoutCancel(ctx))) }()
 		apply = to.Apply
+		if o.Widen, err = mayWiden(ctx, o, to); err != nil {
+			return fmt.Errorf("nothing was imported: %w", err)
+		}
 	}
 
 	c := importer.DefaultConfig()
@@ -164,6 +169,19 @@ func importInto(ctx context.Context, s importStreams, o importOptions, in *input
 		err = cmp.Or(err, r.print(s.out, o.Output), noticesErr)
 	}
 	return explainImportError(o, sum, reader.Place(sum.Through), err)
+}
+
+// mayWiden reports whether the rows may lift restrictions. The first blocks or follows of a store may, because they cannot
+// undo any.
+func mayWiden(ctx context.Context, o importOptions, to store.Transfer) (bool, error) {
+	if o.Widen || !o.isOfPairs() {
+		return o.Widen, nil
+	}
+	has, err := to.Contents(ctx)
+	if o.Reading.Table == store.BlocksTable {
+		return !has.Blocks, err
+	}
+	return !has.Follows && !has.HadFollows, err
 }
 
 // explainImportError returns the command's error, or nil if the import succeeded. The message says how much was imported and
@@ -228,5 +246,9 @@ func applied(o importOptions, sum importer.Summary, through string) string {
 			done += ", including everything up to " + through
 		}
 	}
-	return done + "; run the import again to complete it: that is safe, what has been imported does not change"
+	again := "run the import again"
+	if o.Widen && o.isOfPairs() {
+		again += " with --widen"
+	}
+	return done + "; " + again + " to complete it: that is safe, what has been imported does not change"
 }

@@ -54,13 +54,19 @@ func TestTablesOfOtherProgramsAreUnderstood(t *testing.T) {
 			"id,user_id,item_id,updated_at,deleted_at,likeable_type,device_type,status,like_id\n1,eva,1,2025-01-01,,Post,ios,ok,7\n2,ian,1,2025-01-02,NULL,Post,web,ok,8\n",
 			"", "user_id", "eva ian",
 		},
-		"ordinary columns of posts": {"item_id,title,published_at,is_private,type\n1,Rice,2025-01-01,0,text\n2,Private,2025-01-02,0,photo\n", "--kind items", "item_id", "1 2"},
-		"a column that is ignored":  {"user_id,item_id,status\neva,1,read\nian,1,new\n", "--ignore status", "user_id", "eva ian"},
-		"a user who is called 0":    {"user_id,item_id\n0,1\n0,1\n", "--map user_id:0=0", "user_id", "0 0"},
-		"an id is no boolean":       {"user_id,item_id\n0,1\nno,1\n", "--where user_id!=0", "user_id", "no"},
-		"totals beside an author":   {"item_id,user_id,seen\n1,eva,12\n", "--columns count=seen,user_id= --counter views", "count", "12"},
-		"unsigned Parquet columns":  {parquetOf(t, unsignedRow{3e9, 1 << 63}), "", "user_id item_id", "3000000000 9223372036854775808"},
-		"an empty Parquet file":     {parquetOf[unsignedRow](t), "", "user_id", ""},
+		"members about the user and the item": {
+			`{"user_id":"eva","item_id":"1","user":{"status":"away"},"post":{"score":7,"status":"open"},"device":{"type":"ios"}}` + "\n" +
+				`{"user_id":"ian","item_id":"2","user":{"status":"busy"},"post":{"score":-1,"status":"closed"},"device":{"type":"web"}}`,
+			"", "user_id", "eva ian",
+		},
+		"ids that only look damaged": {"user_id,item_id\nNaN,1.0\n", "--exact-ids", "user_id item_id", "NaN 1.0"},
+		"ordinary columns of posts":  {"item_id,title,published_at,is_private,type\n1,Rice,2025-01-01,0,text\n2,Private,2025-01-02,0,photo\n", "--kind items", "item_id", "1 2"},
+		"a column that is ignored":   {"user_id,item_id,status\neva,1,read\nian,1,new\n", "--ignore status", "user_id", "eva ian"},
+		"a user who is called 0":     {"user_id,item_id\n0,1\n0,1\n", "--map user_id:0=0", "user_id", "0 0"},
+		"an id is no boolean":        {"user_id,item_id\n0,1\nno,1\n", "--where user_id!=0", "user_id", "no"},
+		"totals beside an author":    {"item_id,user_id,seen\n1,eva,12\n", "--columns count=seen,user_id= --counter views", "count", "12"},
+		"unsigned Parquet columns":   {parquetOf(t, unsignedRow{3e9, 1 << 63}), "", "user_id item_id", "3000000000 9223372036854775808"},
+		"an empty Parquet file":      {parquetOf[unsignedRow](t), "", "user_id", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, _ := imported(t, t.TempDir(), c.text, append(strings.Fields(c.flags), "-c", write(t, "likectl.yaml", votes), "--item-type", "post", "--dry-run")...)
@@ -99,6 +105,13 @@ func TestADoubtStopsTheImportBeforeItsFirstWrite(t *testing.T) {
 		{"user_id,item_id,target_type\neva,1,App\\Comment\n", "", "--columns 'item_type=target_type'"},
 		{"item_id,archetype\n1,regular\n2,private_message\n", "--kind items", "--columns 'visibility=archetype'"},
 		{"item_id,visibility,state,is_draft\n1,public,live,t\n", "--kind items", "combine them into one"},
+		{`{"item_id":"1","settings":{"visibility":"private"}}`, "--kind items", "--columns 'visibility=settings.visibility'"},
+		{"item_id,posts.visibility\n1,public\n2,friends\n", "--kind items", "--columns 'visibility=posts.visibility'"},
+		{`{"item_id":"1","meta":{"flags":{"public":false}}}`, "--kind items", "--columns 'visibility=meta.flags.public'"},
+		{`{"user_id":"eva","item_id":"1","reaction":{"type":"dislike"}}`, "", `"reaction.type" is "dislike"`},
+		{"user_id,item_id,likes.value\neva,1,1\nian,1,0\n", "", "--columns 'counter=likes.value'"},
+		{"user_id,item_id\n1.20457E+17,1\n", "", "add --exact-ids"},
+		{"follower_id,followee_id\neva,NaN\n", "--kind follows --on-error skip", "add --exact-ids"},
 		{"user_id,item_id,item_type\neva,1,7\n", "", "--map 'item_type:7=NEW'"},
 
 		{"user_id,item_id,status\neva,1,spam\n", "--where status!=spma", `no row has the status "spma", which --where names; its values are "spam"`},
@@ -190,6 +203,15 @@ func TestTheLastRowOfAQueryStopsTheFirstWrite(t *testing.T) {
 	require.Equal(t, cli.Usage, code)
 	require.ErrorContains(t, err, "record 20000")
 	require.NoFileExists(t, filepath.Join(data, "likes.db"))
+}
+
+func TestTheNoteOnIgnoredColumnsAsksOnlyForMissingFields(t *testing.T) {
+	const table = "user_id,item_id,made,origin\n1,1,2025-01-01,web\n"
+	_, notes := imported(t, t.TempDir(), table, "--item-type", "post")
+	require.Contains(t, notes, "liked_at=COLUMN")
+	_, notes = imported(t, t.TempDir(), table, "--item-type", "post", "--columns", "liked_at=made")
+	require.Contains(t, notes, `ignored the columns ["origin"]`)
+	require.NotContains(t, notes, "liked_at=COLUMN")
 }
 
 func TestAMissingTypeSuggestsItsColumn(t *testing.T) {

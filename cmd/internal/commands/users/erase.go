@@ -73,7 +73,7 @@ erase.log_retention and erase.backup_retention.`,
 				}
 			}
 			if cmd.Flags().Lookup("user") != nil {
-				if err := o.checkUser("--user", o.Name); err != nil {
+				if err := o.checkUser(cmd.Context(), "--user", o.Name); err != nil {
 					return err
 				}
 			}
@@ -151,7 +151,7 @@ It first waits until acknowledged writes in spools, other regions and the log ar
 	addRateFlag(set, &o.PerSecond)
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
-		if err := cmp.Or(o.checkUser("--from", o.Name), o.checkUser("--into", o.IntoName), checkRate(o.PerSecond)); err != nil {
+		if err := cmp.Or(o.checkUser(cmd.Context(), "--from", o.Name), o.checkUser(cmd.Context(), "--into", o.IntoName), checkRate(o.PerSecond)); err != nil {
 			return err
 		}
 		if o.Name == o.IntoName {
@@ -175,11 +175,11 @@ func checkRate(n int) error {
 	return nil
 }
 
-func (o *eraseOptions) checkUser(flag, text string) error {
+func (o *eraseOptions) checkUser(ctx context.Context, flag, text string) error {
 	if text == "" {
 		return cli.Usagef("%s is missing, want the id of a user; nothing was changed", flag)
 	}
-	if err := o.CheckUser(text); err != nil {
+	if err := o.CheckUser(ctx, text); err != nil {
 		return cli.Usagef("%s: %w; nothing was changed", flag, err)
 	}
 	return nil

@@ -27,7 +27,7 @@ func runPurge(ctx context.Context, s purgeStreams, o purgeOptions) (err error) {
 	if err != nil {
 		return cli.Unchanged(err)
 	}
-	list, err := readUsers(ctx, s.in, o, opened.Text.Users)
+	list, err := readUsers(ctx, s.in, o, opened.IDs.Users)
 	if err != nil {
 		return err
 	}

@@ -94,9 +94,9 @@ func (o *retractOptions) complete(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	list, err := cli.ReadUsers(cmd.Context(), cmd.InOrStdin(), o.file, layout, service.Text.Users, false)
+	list, err := cli.ReadUsers(cmd.Context(), cmd.InOrStdin(), o.file, layout, service.IDs.Users, false)
 	o.users = list.Texts
-	if !service.Text.Users {
+	if !service.IDs.Users {
 		for _, id := range list.IDs {
 			o.users = append(o.users, strconv.FormatInt(int64(id), 10))
 		}

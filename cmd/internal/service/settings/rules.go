@@ -22,13 +22,6 @@ func configCounters(cs stored.Counters) config.Counters {
 // PolicyOf returns the configured policy.
 func PolicyOf(cfg config.Config) stored.Policy { return cfg.Policy() }
 
-// Complete returns a command's configuration with the recorded counters and policy, to which it can only add.
-func (p Profile) Complete(cfg config.Config) config.Config {
-	policy := p.Policy.Or(cfg.Policy())
-	cfg.Counters = configCounters(p.Counters.Recorded().With(cfg.Counters.Recorded()))
-	return cfg.WithPolicy(policy)
-}
-
 // RecordRules records the rules under which a command fills the store. A store that has rules takes only new counters.
 func (d *Databases) RecordRules(ctx context.Context, text ids.Text, counters stored.Counters, policy stored.Policy) error {
 	before, err := stored.Read(ctx, d.Tables()[0])
