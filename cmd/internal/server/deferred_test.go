@@ -22,7 +22,7 @@ import (
 
 func TestLikesWaitForTheDictionary(t *testing.T) {
 	t.Parallel()
-	db := containers.StartPostgres(t)
+	db := containers.SharedPostgres(t)
 	for _, tier := range []string{"2", "3"} {
 		t.Run(tier, func(t *testing.T) {
 			proxy, dsn := containers.NewProxy(t, db.Addr()), db.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)

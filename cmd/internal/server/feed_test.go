@@ -115,7 +115,8 @@ func startFeedRig(t *testing.T, pg *containers.Postgres, tier string) *feedRig {
 	}
 	if tier >= "3" {
 		maps.Copy(r.settings, map[string]any{
-			"kafka.addrs": []string{containers.StartKafka(t).Addr()}, "kafka.topic": "feed-" + rand.Text(), "kafka.replication": 1, "kafka.min_isr": 1,
+			"kafka.addrs": []string{containers.SharedKafka(t).Addr()}, "kafka.replication": 1, "kafka.min_isr": 1,
+			"kafka.topic": "feed-" + rand.Text(), "kafka.dead_letter_topic": "dead-" + rand.Text(),
 		})
 	}
 	if tier == "4" {

@@ -122,7 +122,7 @@ func TestAFullDiskIsReportedByReadyzAndDoctor(t *testing.T) {
 
 func TestOnPostgres(t *testing.T) {
 	t.Parallel()
-	db := containers.StartPostgres(t)
+	db := containers.SharedPostgres(t)
 	for _, tier := range []int{2, 3} {
 		t.Run("open items are served without it at tier "+strconv.Itoa(tier), func(t *testing.T) {
 			t.Parallel()
