@@ -1,6 +1,7 @@
 package server
 
 import (
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -8,7 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/cmd/internal/service"
 	"likectl/pkg/access/auth"
+	"likectl/pkg/config"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 )
@@ -52,4 +55,39 @@ func TestTheSecretRotatesWithoutARefusedToken(t *testing.T) {
 		earlier = restarted
 	}
 	require.Equal(t, http.StatusUnauthorized, like(earlier, first))
+}
+
+func TestTheSecretRotatesWhateverInstanceRestarts(t *testing.T) {
+	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	old, fresh := strings.Repeat("01", auth.SecretSize), strings.Repeat("02", auth.SecretSize)
+	configWith := func(secret, second string) config.Config {
+		t.Setenv("LIKECTL_SECRET", secret)
+		cfg, err := config.Load("", map[string]any{
+			"postgres.dsn": dsn, "data": t.TempDir(), "auth.second_secret": second, "listen": "127.0.0.1:0", "admin_listen": "127.0.0.1:0",
+		})
+		require.NoError(t, err)
+		return cfg
+	}
+	start := func(secret, second string) error {
+		s, err := Open(t.Context(), configWith(secret, second), slog.New(slog.DiscardHandler), false)
+		if err != nil {
+			return err
+		}
+		return s.Close(t.Context())
+	}
+	erase := func(secret string) error {
+		return service.Target{Config: configWith(secret, "")}.With(t.Context(), service.Options{Erase: true}, func(*service.Service) error { return nil })
+	}
+
+	// An instance of the first step restarts during the second.
+	for _, step := range [][2]string{{old, ""}, {old, fresh}, {fresh, old}, {old, fresh}} {
+		require.NoError(t, start(step[0], step[1]), step)
+	}
+	require.NoError(t, erase(fresh))
+	require.NoError(t, erase(old))
+	require.ErrorContains(t, start("", fresh), "set LIKECTL_SECRET")
+
+	require.NoError(t, start(fresh, ""))
+	require.ErrorIs(t, erase(old), postgres.ErrOtherSecret)
+	require.ErrorIs(t, start(old, ""), postgres.ErrOtherSecret)
 }

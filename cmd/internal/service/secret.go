@@ -13,7 +13,7 @@ import (
 )
 
 // LoadSecret loads the secret from the data folder, or creates it there. It fails if the other instances use a different
-// secret. If adopt is true, or if theirs is auth.second_secret, it registers this secret for all instances instead.
+// secret, unless that is auth.second_secret. If adopt is true, it registers this secret for all instances instead.
 // If the database is down, the comparison is made once the database responds.
 func (a *Assembly) LoadSecret(ctx context.Context, adopt bool) error {
 	if datadir.SecretOverridden(a.Config.Data) && a.Config.Auth.Second() == nil {
@@ -24,6 +24,10 @@ func (a *Assembly) LoadSecret(ctx context.Context, adopt bool) error {
 	}
 	_, err := datadir.LoadSecret(a.Config.Data)
 	missing := errors.Is(err, fs.ErrNotExist)
+	if missing && a.Config.Auth.Second() != nil {
+		return usageerr.Errorf("auth.second_secret is set, but the first secret is neither in LIKECTL_SECRET nor in %s, and no other instance "+
+			"would know a new one; nothing was changed; set LIKECTL_SECRET to the secret that signs tokens", datadir.SecretIn(a.Config.Data))
+	}
 	if missing && !a.Stores.Answered() {
 		return likes.Errorf(likes.ErrUnavailable, "%s does not respond, and there is no secret in %s: a new one might differ from that of the other instances; nothing was "+
 			"served; set LIKECTL_SECRET to theirs, copy the file from a running instance, or start this one when the database is back",
@@ -35,28 +39,22 @@ func (a *Assembly) LoadSecret(ctx context.Context, adopt bool) error {
 	if missing {
 		a.log.Warn("made a new secret; instances on the same database need a copy of it, or the same in LIKECTL_SECRET", "file", datadir.SecretIn(a.Config.Data))
 	}
+
+	second := ""
+	if secret := a.Config.Auth.Second(); secret != nil {
+		second = datadir.Fingerprint(secret)
+	}
 	return a.Tier.WhenAnswered(ctx, func(ctx context.Context) error {
-		replace := adopt || a.storeHasSecondSecret(ctx)
-		return a.claimSecret(ctx, replace, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
+		register := func() error { return a.shared.RegisterSecrets(ctx, datadir.Fingerprint(a.Secret), second, adopt) }
+		return a.checkSecret(ctx, register, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
 			"copy the file from a running instance; to rotate the secret, set auth.second_secret to theirs; "+
 			"or, to invalidate all tokens, start this one with --adopt-secret and give the others a copy; "+
 			"if the data folder does not outlast a restart, first set LIKECTL_SECRET to the output of `openssl rand -hex 32`")
 	})
 }
 
-// storeHasSecondSecret reports whether auth.second_secret is the registered secret, or has become it in a store that had none.
-func (a *Assembly) storeHasSecondSecret(ctx context.Context) bool {
-	second := a.Config.Auth.Second()
-	if second == nil {
-		return false
-	}
-	err := retry.Do(ctx, func() error { return a.shared.ClaimSecret(ctx, datadir.Fingerprint(second), false) })
-	return err == nil
-}
-
-func (a *Assembly) claimSecret(ctx context.Context, adopt bool, advice string) error {
-	// Retry, because a database is often slow while many instances start.
-	err := retry.Do(ctx, func() error { return a.shared.ClaimSecret(ctx, datadir.Fingerprint(a.Secret), adopt) })
+func (a *Assembly) checkSecret(ctx context.Context, claim func() error, advice string) error {
+	err := retry.Do(ctx, claim) // a database is often slow while many instances start
 	if errors.Is(err, postgres.ErrOtherSecret) {
 		return usageerr.Errorf("%s: %w than %s, so %s", a.Backend, err, datadir.SecretSource(a.Config.Data), advice)
 	}
@@ -76,5 +74,6 @@ func (a *Assembly) RequireSecret(ctx context.Context) error {
 		return err
 	}
 	a.Secret = secret
-	return a.claimSecret(ctx, false, "receipts would fail verification; set --data to the data folder of an instance, or LIKECTL_SECRET to its secret")
+	claim := func() error { return a.shared.ClaimSecret(ctx, datadir.Fingerprint(secret), false) }
+	return a.checkSecret(ctx, claim, "receipts would fail verification; set --data to the data folder of an instance, or LIKECTL_SECRET to its secret")
 }
