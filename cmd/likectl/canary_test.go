@@ -40,3 +40,24 @@ func TestRules_AWithdrawnCanaryLeavesNone(t *testing.T) {
 	s.restartWith(withGroup)
 	require.Contains(t, s.must(s.beginDirect("reconcile", "--all")()), "cleared 1 vote")
 }
+
+func TestRules_ACanaryKeepsNoInstanceFromRestarting(t *testing.T) {
+	t.Parallel()
+	s, file := onPostgres(t, "", containers.SharedPostgres(t).Database(t), "")
+	s.start()
+	canary := newService(t, 1)
+	canary.data = s.dir + "/canary"
+	s.shell("mkdir -m 700 canary && cp -p data/secret canary")
+	canary.restartWith(file + "limits: {service: [{limit: 3, window: 1h}]}\nchanges: {retention: 7d}")
+
+	s.stop(os.Kill)
+	s.start()
+	s.until("429", "POST", "/v1/like", firstLike)
+
+	canary.stop(os.Interrupt)
+	s.restartWith(file + s.linesToUndo())
+	s.restartWith(file)
+	for range 5 {
+		s.answers("200 OK", "POST", "/v1/like", firstLike)
+	}
+}

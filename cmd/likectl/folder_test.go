@@ -85,13 +85,11 @@ func TestAStartAtTier1AppliesTheSpool(t *testing.T) {
 	s.requireWholeAt(1)
 }
 
-func TestAPlainStartNamesTheFoldersRules(t *testing.T) {
+func TestAPlainStartTakesTheFoldersRules(t *testing.T) {
 	t.Parallel()
 	s := newService(t, 5)
 	s.fillFolder("unapplied")
-	refusal := s.refused(s.bareCommand("serve", "--listen", s.api, "--admin-listen", s.admin))
-	s.writeFile("rules.yaml", linesToAdd(refusal))
-	s.startBare(s.bareCommand("serve", "-c", "rules.yaml", "--listen", s.api, "--admin-listen", s.admin))
+	s.startWithoutFile()
 	s.requireWhole()
 	s.awaitLog(s.log, "from the data folder: tier, kinds of ids")
 }
@@ -102,7 +100,7 @@ func TestVariablesStateRulesAsAFileDoes(t *testing.T) {
 	s.answers("200 OK", "POST", "/v1/like", firstLike)
 	s.answers(`"hidden":true`, "GET", firstFans, "")
 
-	s.startWithoutFile("LIKECTL_LIKERS_SERVICE=[]")
+	s.startWithoutFile("LIKECTL_LIKERS_EVERYONE=likes")
 	require.NotContains(t, s.request(t, "GET", firstFans, ""), `"hidden":true`)
 }
 

@@ -70,10 +70,12 @@ func (s *service) refused(cmd *exec.Cmd) string {
 	return out.String()
 }
 
-// linesToAdd returns the lines with which a refusal ends.
-func linesToAdd(refusal string) string {
-	_, lines, _ := strings.Cut(refusal, "\n\n")
-	return lines
+// linesToUndo returns the lines that doctor prints for the inherited settings.
+func (s *service) linesToUndo() string {
+	s.t.Helper()
+	lines := regexp.MustCompile(`(?s)inherited rules: .*?\n\n(\w+:.*?\n)(\n|OK|WARN|$)`).FindStringSubmatch(s.direct("doctor"))
+	require.NotNil(s.t, lines)
+	return lines[1]
 }
 
 // startWorker starts a server without an API.
@@ -117,28 +119,34 @@ func TestRules_AnOldFileBringsNoGroupBack(t *testing.T) {
 	require.Equal(t, 3, strings.Count(s.run("export"), "1,post,1"))
 }
 
-func TestRules_AFileThatLacksThemIsRefused(t *testing.T) {
+func TestRules_AFileThatLacksThemInheritsThem(t *testing.T) {
 	const empty = "embedded: true\n"
 	s := startWith(t, private)
 	s.run("backup", "-o", "backup")
-	lines := linesToAdd(s.refusal(empty))
-	require.Equal(t, "likers:\n  service: [likes, saves]\n", lines)
-	report, _ := s.command("doctor").Output()
-	require.Regexp(t, `(?s)FAIL +rules: .*\n`+regexp.QuoteMeta(lines), string(report))
+	s.requirePrivate()
+	s.awaitLog(s.log, "keep their values")
 
+	s.stop(os.Interrupt)
 	s.data, s.token = "restored", ""
-	require.Equal(t, lines, linesToAdd(s.refused(s.command("restore", "backup"))))
-	require.NoDirExists(t, s.dir+"/restored")
-	s.writeFile("walk.yaml", empty+lines)
-	s.run("restore", "backup")
-	s.refusal(empty)
-	s.restartWith(empty + lines)
-	s.answers(`"hidden":true`, "GET", firstFans, "")
+	require.Contains(t, s.direct("restore", "backup"), "taken from the backup: likers.service")
+	s.requirePrivate()
 
-	s.restartWith(empty + "likers: {service: []}")
+	s.restartWith(empty + s.linesToUndo())
 	s.awaitLog(s.log, "turns off or loosens")
 	s.restartWith(empty)
 	require.NotContains(t, s.request(t, "GET", firstFans, ""), `"hidden":true`)
+}
+
+func TestRules_VotesStaySecretWithoutTheirGroup(t *testing.T) {
+	const voters = "/v1/likers?item_type=post&item_id=1&counter=up&user_id=2"
+	s := startWith(t, grouped)
+	for _, text := range []string{scored, "embedded: true\ncounters: {}", scored} {
+		s.restartWith(text)
+	}
+	s.answers(`"hidden":true`, "GET", voters, "")
+
+	s.restartWith(scored + s.linesToUndo())
+	require.NotContains(t, s.request(t, "GET", voters, ""), `"hidden":true`)
 }
 
 func TestRules_AStartWithoutTheFileKeepsOutFakeLikes(t *testing.T) {
@@ -147,21 +155,20 @@ func TestRules_AStartWithoutTheFileKeepsOutFakeLikes(t *testing.T) {
 	s.writeFile("deny.txt", "user 1 deny\n")
 	s.restartWith("embedded: true\nabuse: {velocity: {item: [{limit: 1, window: 1h}]}, reputation: {file: deny.txt}}")
 	s.direct("backup", "-o", "backup")
-	const keys = "lacks: abuse.reputation.file, abuse.velocity.item;"
-	refusal := s.refused(s.bareCommand("serve", "--listen", s.api, "--admin-listen", s.admin))
-	require.Contains(t, refusal, keys)
-	s.restartWith(linesToAdd(refusal))
+	s.startWithoutFile()
 	s.answers("403", "POST", "/v1/like", firstLike)
 
-	s.data = "restored"
-	require.Contains(t, s.refused(s.bareCommand("restore", "backup")), keys)
-	s.direct("restore", "backup")
-	require.Contains(t, s.refusal("embedded: true"), keys)
+	s.stop(os.Interrupt)
+	s.data, s.token = "restored", ""
+	s.bare("restore", "backup")
+	s.restartWith("embedded: true")
+	s.answers("403", "POST", "/v1/like", firstLike)
 }
 
 // requirePrivate checks that the store still has the rules of private.
 func (s *service) requirePrivate() {
-	require.Contains(s.t, s.refusal("embedded: true"), "likers.service")
+	s.restartWith("embedded: true\n")
+	s.answers(`"hidden":true`, "GET", firstFans, "")
 }
 
 func TestRules_AWorkerChangesNone(t *testing.T) {
@@ -175,18 +182,18 @@ func TestRules_AWorkerChangesNone(t *testing.T) {
 func TestRules_AFailedStartChangesNone(t *testing.T) {
 	s := startWith(t, private)
 	s.stop(os.Interrupt)
-	s.writeFile("walk.yaml", "embedded: true\nlikers: {service: []}")
+	s.writeFile("walk.yaml", "embedded: true\nlikers: {everyone: [likes]}")
 	taken, err := net.Listen("tcp", s.api)
 	require.NoError(t, err)
-	defer func() { _ = taken.Close() }()
 	require.Error(t, s.command("serve", "--listen", s.api, "--admin-listen", s.admin).Run())
+	require.NoError(t, taken.Close())
 	s.requirePrivate()
 }
 
 func TestRules_DoctorNamesWhatAStartWouldLift(t *testing.T) {
 	s := startWith(t, private)
 	require.NotContains(t, s.direct("doctor"), "rules:")
-	s.writeFile("walk.yaml", "embedded: true\nlikers: {service: [saves]}")
+	s.writeFile("walk.yaml", "embedded: true\nlikers: {service: [saves], everyone: [likes]}")
 	require.Contains(t, s.direct("doctor"), "would lift likers.service\n")
 }
 
@@ -195,13 +202,13 @@ func TestRules_ATargetIsAnOrdinaryFile(t *testing.T) {
 	s.migrateTo(bare, "run")
 	s.answers(`"hidden":true`, "GET", firstFans, "")
 	s.tier = 2
-	lines := linesToAdd(s.refusal(bare))
 
-	s.restartWith(bare + strings.Replace(lines, "720h0m0s", "1s", 1))
+	s.restartWith(bare + "changes: {retention: 1s}")
 	s.answers(`"hidden":true`, "GET", firstFans, "")
 	s.answers("200 OK", "GET", "/v1/count?item_type=song&item_id=1&counter_types=up", "")
 	s.answers("200 OK", "GET", "/v1/changes", "")
-	require.Contains(t, s.refusal(bare), "retention: 1s\n", "the lower retention has been set")
+	s.writeFile("walk.yaml", bare)
+	require.Contains(t, s.linesToUndo(), "retention: 72h0m0s\n")
 }
 
 func TestRules_ARollbackUndoesTheTargets(t *testing.T) {
@@ -226,7 +233,8 @@ func TestRules_ARollbackUndoesTheTargets(t *testing.T) {
 	s.restartWith(target)
 	s.run("migrate", "rollback", "--execute")
 	s.tier = 1
-	require.Contains(t, s.refusal(private), "items.registered")
+	s.restartWith(private)
+	s.answers("404 Not Found", "POST", "/v1/like", firstLike)
 }
 
 func TestRules_ATargetsAuthorizerApplies(t *testing.T) {

@@ -215,24 +215,32 @@ func blindStartNeedsRules(t *testing.T, broker string) {
 	proxy := containers.NewProxy(t, pg.Addr())
 	s, target := onPostgres(t, broker, strings.Replace(pg.Database(t), pg.Addr(), proxy.Addr(), 1), "")
 	s.tier = 2
-	s.restartWith(target + "likers: {service: [saves]}")
+	s.restartWith(target + "likers: {service: [likes]}")
 	s.migrateTo(target, "run")
 	s.tier = 3
 	s.stop(os.Interrupt)
 	proxy.Down(t)
-	require.Contains(t, s.refusal(target), "likers.service")
+	s.writeFile("walk.yaml", target)
+	s.launch()
+	s.awaitLog(s.log, "keep their values")
+	s.stop(os.Interrupt)
 
 	// With a new folder, the server learns of the rules only when Postgres is back.
 	s.shell("rm data/migration.last.json data/rules.last.json")
-	serve := s.command("serve", "--listen", s.api, "--admin-listen", s.admin)
-	s.log = new(logtest.Buffer)
-	serve.Stderr = s.log
-	require.NoError(t, serve.Start())
-	s.until("200 OK", "GET", "/healthz", "")
+	s.launch()
 	require.NotContains(t, s.request(t, "GET", firstFans, ""), "200 OK")
 	proxy.Up(t)
-	s.awaitLog(s.log, "lacks: likers.service")
-	require.EqualError(t, serve.Wait(), "exit status 2")
+	s.awaitLog(s.log, "keep their values")
+	s.until(`"hidden":true`, "GET", firstFans, "")
+}
+
+// launch starts a server, and does not wait for its backends.
+func (s *service) launch() {
+	s.server = s.command("serve", "--listen", s.api, "--admin-listen", s.admin)
+	s.log = new(logtest.Buffer)
+	s.server.Stderr = s.log
+	require.NoError(s.t, s.server.Start())
+	s.until("200 OK", "GET", "/healthz", "")
 }
 
 func TestRules_FromSQLiteToPostgres(t *testing.T) {
@@ -245,7 +253,7 @@ func TestRules_FromSQLiteToPostgres(t *testing.T) {
 	s.restartWith(private + "ids: {items: text}")
 	s.run("migrate", "run", "--execute")
 	require.Contains(t, s.run("erase", "--user", "2"), "an old SQLite file")
-	s.restartWith(target + linesToAdd(s.refusal(target)))
+	s.restartWith(target)
 	s.answers(`"hidden":true`, "GET", firstFans, "")
 	s.awaitLikes("a", 1)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func init() { addSteps((*walk).useStrayFile, (*walk).rollBack) }
+func init() { addSteps((*walk).useStrayFile, (*walk).serveOlderFile, (*walk).rollBack) }
 
 // withFile stops the server, and runs f with an edited configuration.
 func (w *walk) withFile(edit func(string) string, f func()) {
@@ -41,8 +41,23 @@ func (w *walk) useStrayFile() {
 	w.model.write(edge{user, item, "saves"}, true)
 }
 
-// rollBack switches to a target that has one restriction and lacks all other rules, and returns. In between, a server is
-// refused with that target, and starts with its usual file.
+// serveOlderFile starts a server with a file that has only the backends. It must serve as any other, and change no rule.
+func (w *walk) serveOlderFile() {
+	if w.external {
+		return
+	}
+	older := func(usual string) string {
+		return strings.Replace(usual, walkConfig, walkBackends+"limits: {enabled: false}\nlog: {format: json}\n", 1)
+	}
+	w.withFile(older, func() {
+		w.checkCounts()
+		w.traffic(w.randomEdge)
+		w.until(`"hidden":true`, "GET", "/v1/likers?item_type=post&counter=down&item_id="+w.items[0]+"&user_id="+w.users[0], "")
+	})
+}
+
+// rollBack switches to a target that has one restriction and lacks all other rules, and returns. In between, the server
+// restarts with its usual file.
 func (w *walk) rollBack() {
 	if w.external || w.tier == 5 {
 		return
@@ -55,11 +70,7 @@ func (w *walk) rollBack() {
 	w.start()
 	w.migrateTo(target, "start", "cutover")
 	w.checkRecorded()
-	w.withFile(func(string) string { return target }, func() {
-		w.tier = to
-		require.Contains(w.t, w.refusal(target), "likers.owner")
-		w.tier = from
-	})
+	w.stop(os.Interrupt)
 	w.start()
 	w.until("404 Not Found", "GET", unregistered, "")
 	w.run("migrate", "rollback", "--execute")

@@ -3,6 +3,7 @@ package planner
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"likectl/migrate"
@@ -106,21 +107,22 @@ func (p planner) checkAdded(target config.Config, recorded profile.Policy) {
 	}
 }
 
-// checkLacking reports the recorded settings that the target lacks or lifts. The running servers keep them.
+// checkLacking reports the recorded settings that a server would not get with the target. The running servers keep them.
 func (p planner) checkLacking(target config.Config, recorded profile.Rules) {
 	from, to := p.Route[0], p.Route[len(p.Route)-1]
 	addsRegions := !to.Embedded && len(to.RegionsBeyond(from)) > 0
-	report := func(verb string, keys []string, means string) {
-		found := fmt.Sprintf("%s %s %s", target.File(), verb, strings.Join(keys, ", "))
-		switch {
-		case len(keys) == 0:
-		case addsRegions:
-			p.Fail("target rules", found, "a new region has only this file, and would differ from the others", "copy them to the file")
-		default:
-			p.warnRules(found, means, "copy them to the file before you restart with it")
-		}
+	missing, lifted := target.Missing(recorded), target.Lifts(recorded)
+	if differing := slices.Concat(missing, lifted); addsRegions && len(differing) > 0 {
+		p.Fail("target rules", fmt.Sprintf("%s lacks or lifts %s", target.File(), strings.Join(differing, ", ")),
+			"a new region has only this file, and would differ from the others", "copy them to the file")
+		return
 	}
 
-	report("lacks", target.Missing(recorded), "the migration keeps them, but no server starts with this file")
-	report("lifts", target.Lifts(recorded), "the migration keeps them, but a server that starts with this file does not")
+	const do = "copy them to the file before you restart with it"
+	if err := target.RequireURLs(recorded, "the store"); err != nil {
+		p.warnRules(target.File()+" lacks the URL of the authorizer or the scorer", "the migration keeps it, but no server starts with this file", do)
+	}
+	if len(lifted) > 0 {
+		p.warnRules(fmt.Sprintf("%s lifts %s", target.File(), strings.Join(lifted, ", ")), "the migration keeps them, but a server that starts with this file does not", do)
+	}
 }

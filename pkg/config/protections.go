@@ -8,12 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"likectl/pkg/base/usageerr"
 	"likectl/pkg/store/sqlstore/profile"
 	"likectl/pkg/store/sqlstore/tables"
 )
 
-// This file compares a configuration with the settings that a store has recorded. A server must state each of them.
+// This file compares a configuration with the settings that a store has recorded.
 
 // The store never records these URLs, which may hold a secret, but only that they are set.
 const (
@@ -21,6 +20,14 @@ const (
 	scorerKey     = "abuse.scorer.url"
 	unrecordedURL = "YOUR-URL"
 )
+
+const ownerLikersKey, serviceLikersKey = "likers.owner", "likers.service"
+
+func isURL(key string) bool    { return oneOf(key, authorizerKey, scorerKey) }
+func isLikers(key string) bool { return oneOf(key, ownerLikersKey, serviceLikersKey) }
+
+// isDemoCounter reports whether a counter comes and goes with the demo's flag.
+func isDemoCounter[T any](name string, _ T) bool { return strings.HasPrefix(name, "demo-") }
 
 // guardKeys returns the keys of the limits and the checks against abuse. Only API servers use them.
 func guardKeys() []string {
@@ -30,13 +37,11 @@ func guardKeys() []string {
 		scorerKey, "abuse.scorer.on_error", "abuse.batch", "abuse.device_header", "limits.trusted_proxies")
 }
 
-// recordedKeys returns the keys that a server must state once its store has a value for them. The normalization of ids
-// is not among them, because the store alone decides on it.
+// recordedKeys returns the keys whose values a store records.
 func recordedKeys() []string {
 	keys := guardKeys()
 	keys = slices.AppendSeq(keys, maps.Keys(new(Config).keysThatAre(rule)))
 	keys = slices.AppendSeq(keys, maps.Keys(new(Config).keysThatAre(schema)))
-	keys = slices.DeleteFunc(keys, func(key string) bool { return oneOf(key, "ids.nfc", "ids.lowercase_uuids") })
 	slices.Sort(keys)
 	return keys
 }
@@ -66,7 +71,7 @@ func (c Config) settings(keys []string) written {
 func asWritten(key string, value any) any {
 	switch v := value.(type) {
 	case string:
-		if v != "" && oneOf(key, authorizerKey, scorerKey) {
+		if v != "" && isURL(key) {
 			return unrecordedURL
 		}
 	case time.Duration:
@@ -87,8 +92,7 @@ func asWritten(key string, value any) any {
 		counters := map[string]any{}
 		text, _ := json.Marshal(v.Recorded()) // plain data, with the names that a file has
 		_ = json.Unmarshal(text, &counters)
-		// The demo's counters come and go with its flag.
-		maps.DeleteFunc(counters, func(name string, _ any) bool { return strings.HasPrefix(name, "demo-") })
+		maps.DeleteFunc(counters, isDemoCounter)
 		return counters
 	}
 	return value
@@ -118,7 +122,7 @@ func (c Config) dropped(recorded profile.Rules) written {
 
 	// Some settings are replaced by others.
 	named := slices.Concat(c.Likers.Everyone, c.Likers.Owner, c.Likers.Service)
-	for key, counters := range map[string][]string{"likers.owner": was.Likers.Owner, "likers.service": was.Likers.Service} {
+	for key, counters := range map[string][]string{ownerLikersKey: was.Likers.Owner, serviceLikersKey: was.Likers.Service} {
 		if !slices.ContainsFunc(counters, func(name string) bool { return !slices.Contains(named, name) }) {
 			delete(w, key)
 		}
@@ -139,32 +143,13 @@ func (c Config) Missing(recorded profile.Rules) []string {
 
 // Lifts returns the keys with which c turns off or loosens recorded settings.
 func (c Config) Lifts(recorded profile.Rules) []string {
-	keys := slices.AppendSeq(c.Policy().Lifts(recorded.Policy), maps.Keys(c.dropped(recorded)))
+	closed, _ := c.keepClosed(recorded)
+	keys := closed.Policy().Lifts(c.asRecorded(recorded).Policy())
+	for key := range c.dropped(recorded) {
+		if !isLikers(key) {
+			keys = append(keys, key)
+		}
+	}
 	slices.Sort(keys)
-	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return !c.States(key) })
-}
-
-// RequireRecorded fails if c lacks recorded settings, and lists the lines to add. holder names what has recorded them.
-func (c Config) RequireRecorded(recorded profile.Rules, holder string) error {
-	missing := c.Missing(recorded)
-	if !slices.ContainsFunc(missing, func(key string) bool { return !strings.HasPrefix(key, "ids.") }) {
-		return nil // an empty store may change its ids, so they have a check of their own
-	}
-
-	w := c.dropped(recorded)
-	maps.DeleteFunc(w, func(key string, _ any) bool { return !slices.Contains(missing, key) })
-	lines, err := w.encode(nil)
-	if err != nil {
-		return err
-	}
-
-	advice := "Give the service's file with -c, set the variables of these keys, or put these lines into a new file"
-	if c.file != "" {
-		advice = "Add these lines to " + c.file + ", within its own sections where it has them"
-	} else if c.Postgres.DSN == "" {
-		lines = append([]byte("embedded: true\n"), lines...)
-	}
-	return usageerr.Errorf("%s has settings that this configuration lacks: %s; nothing was changed.\n"+
-		"%s.\nTo turn a setting off, give it another value, such as false or [].\n\n%s",
-		holder, strings.Join(missing, ", "), advice, strings.TrimSpace(string(lines)))
+	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return !isLikers(key) && !c.States(key) })
 }

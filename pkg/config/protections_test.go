@@ -27,47 +27,104 @@ func loadText(t *testing.T, text string) Config {
 	return cfg
 }
 
-func TestARecordedSettingMustBeStated(t *testing.T) {
-	for key, c := range map[string]struct{ on, off string }{
-		"likers.service":            {"likers: {service: [likes]}", "likers: {service: []}"},
-		"items.registered":          {"items: {registered: true}", "items: {registered: false}"},
-		"items.types":               {"items: {types: {Song: 9}}", "items: {types: {post: 1, reel: 2, comment: 3}}"},
-		"counters":                  {`counters: {"+1": {id: 10, kind: set, group: vote, weight: 1}}`, "counters: {}"},
-		"changes.enabled":           {"changes: {enabled: true}", "changes: {enabled: false}"},
-		"changes.retention":         {"changes: {retention: 1h}", "changes: {retention: 3d}"},
-		"visibility.stale":          {"visibility: {stale: 10s}", "visibility: {stale: 5m}"},
-		"visibility.authorizer.url": {"visibility: {authorizer: {url: 'https://a.example/hunter2'}}", "visibility: {authorizer: {url: ''}}"},
-		"abuse.scorer.url":          {"abuse: {scorer: {url: 'https://a.example/?key=hunter2'}}", "abuse: {scorer: {url: ''}}"},
-		"abuse.reputation.file":     {"abuse: {reputation: {file: deny.txt}}", "abuse: {reputation: {file: ''}}"},
-		"abuse.velocity.item":       {"abuse: {velocity: {item: [{limit: 1000000, window: 1h, burst: 9}]}}", "abuse: {velocity: {item: []}}"},
-		"limits.service":            {"limits: {service: [{limit: 5, window: 1s}]}", "limits: {service: []}"},
+func inherit(t *testing.T, own Config, recorded profile.Rules) (Config, []string) {
+	t.Helper()
+	served, keys, err := own.Inherit(recorded)
+	require.NoError(t, err)
+	_, again, err := served.Inherit(recorded)
+	require.NoError(t, err)
+	require.Empty(t, again)
+	return served, keys
+}
+
+func TestARecordedSettingIsInheritedUntilItIsUndone(t *testing.T) {
+	for key, text := range map[string]string{
+		"likers.service":         "likers: {service: [likes]}",
+		"likers.owner":           "likers: {owner: [saves]}",
+		"items.registered":       "items: {registered: true}",
+		"items.refuse_own":       "items: {refuse_own: [likes]}",
+		"items.types":            "items: {types: {Song: 9}}",
+		"counters":               `counters: {"+1": {id: 10, kind: set, weight: 1, score: loved}}`,
+		"changes.enabled":        "changes: {enabled: true}",
+		"changes.retention":      "changes: {retention: 7d}",
+		"visibility.stale":       "visibility: {stale: 10s}",
+		"abuse.reputation.file":  "abuse: {reputation: {file: deny.txt}}",
+		"abuse.velocity.item":    "abuse: {velocity: {item: [{limit: 1000000, window: 1h, burst: 9}]}}",
+		"limits.like":            "limits: {like: [{limit: 5, window: 1s}]}",
+		"limits.service":         "limits: {service: [{limit: 5, window: 1s}]}",
+		"limits.trusted_proxies": "limits: {trusted_proxies: []}",
 	} {
 		t.Run(key, func(t *testing.T) {
-			served := loadText(t, c.on)
-			recorded := recordOf(t, served)
-			require.NoError(t, served.RequireRecorded(recorded, "the store"))
+			recorded := recordOf(t, loadText(t, text))
+			_, keys := inherit(t, loadText(t, text), recorded)
+			require.Empty(t, keys)
+
+			plain := loadText(t, "tier: 1")
+			served, keys := inherit(t, plain, recorded)
+			require.Equal(t, []string{key}, keys)
+			require.Equal(t, recorded, recordOf(t, served))
 			require.Empty(t, served.Lifts(recorded))
 
-			off := loadText(t, c.off)
-			require.NoError(t, off.RequireRecorded(recorded, "the store"))
-			require.Equal(t, []string{key}, off.Lifts(recorded))
-
-			refusal := Default().RequireRecorded(recorded, "the store")
-			require.ErrorContains(t, refusal, "lacks: "+key+";")
-			_, lines, _ := strings.Cut(refusal.Error(), "\n\n")
-			mended := loadText(t, strings.ReplaceAll(lines, unrecordedURL, "https://a.example"))
-			require.Equal(t, recorded, recordOf(t, mended), lines)
+			undone, keys := inherit(t, loadText(t, plain.LinesToUndo(served, keys)), recorded)
+			require.Empty(t, keys)
+			require.Equal(t, recordOf(t, plain), recordOf(t, undone))
+			require.Equal(t, []string{key}, undone.Lifts(recorded))
 		})
 	}
 }
 
-func TestSomeSettingsNeedNotBeStated(t *testing.T) {
+func TestARecordedURLMustBeStated(t *testing.T) {
+	for key, text := range map[string]string{
+		authorizerKey: "visibility: {authorizer: {url: 'https://a.example/hunter2'}}",
+		scorerKey:     "abuse: {scorer: {url: 'https://a.example/?key=hunter2'}}",
+	} {
+		recorded := recordOf(t, loadText(t, text))
+		refusal := Default().RequireURLs(recorded, "the store")
+		require.ErrorContains(t, refusal, "lacks: "+key+";")
+
+		_, lines, _ := strings.Cut(refusal.Error(), "\n\n")
+		for _, url := range []string{"https://a.example", `""`} {
+			require.NoError(t, loadText(t, strings.ReplaceAll(lines, unrecordedURL, url)).RequireURLs(recorded, "the store"))
+		}
+	}
+}
+
+func TestSomeSettingsAreNotInherited(t *testing.T) {
 	for recorded, next := range map[string]string{
 		"counters: {demo-love: {id: 57, kind: set}}": "tier: 1",
-		"ids: {users: text}":                         "tier: 1",
 		"likers: {service: [saves]}":                 "likers: {everyone: [saves]}",
 		"items: {refuse_own: [likes]}":               "visibility: {authorizer: {url: 'https://a.example'}}",
 	} {
-		require.NoError(t, loadText(t, next).RequireRecorded(recordOf(t, loadText(t, recorded)), "the store"), recorded)
+		_, keys := inherit(t, loadText(t, next), recordOf(t, loadText(t, recorded)))
+		require.Empty(t, keys, recorded)
+	}
+}
+
+func TestAClosedCounterOpensOnlyByName(t *testing.T) {
+	const (
+		plain = "counters: {report: {id: 10, kind: set}, heart: {id: 11, kind: set}}\n"
+		votes = "counters: {report: {id: 10, kind: set, group: mood}, heart: {id: 11, kind: set, group: mood}}\n"
+	)
+	for name, c := range map[string]struct {
+		starts []string
+		closed []string
+	}{
+		"a group is removed":    {[]string{votes, plain}, []string{"heart", "report"}},
+		"a weight is removed":   {[]string{"counters: {report: {id: 10, kind: set, score: karma, weight: -1}}", plain}, []string{"report"}},
+		"the list is replaced":  {[]string{plain + "likers: {service: [report]}", plain + "likers: {service: [heart]}"}, []string{"heart", "report"}},
+		"the list is emptied":   {[]string{plain + "likers: {service: [report]}", plain + "likers: {service: []}"}, []string{"report"}},
+		"a counter is away":     {[]string{votes, "counters: {}", "counters: {}", plain}, []string{"heart", "report"}},
+		"a counter is renamed":  {[]string{votes, "counters: {flag: {id: 10, kind: set, renamed_from: report}}"}, []string{"flag"}},
+		"one is opened by name": {[]string{votes, plain + "likers: {everyone: [heart]}", plain}, []string{"report"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var store profile.Profile
+			var served Config
+			for _, text := range c.starts {
+				served, _ = inherit(t, loadText(t, text), store.Rules())
+				store.SetRules(recordOf(t, served))
+			}
+			require.ElementsMatch(t, c.closed, served.Likers.Service)
+		})
 	}
 }

@@ -121,6 +121,15 @@ func (w written) encode(comments map[string]string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
+// text returns the settings as YAML for a message, or "" if there are none.
+func (w written) text() string {
+	if len(w) == 0 {
+		return ""
+	}
+	lines, _ := w.encode(nil) // plain data
+	return strings.TrimSpace(string(lines))
+}
+
 // sectionNode returns the section at a path, and appends it unless it is the last one already.
 func sectionNode(node *yaml.Node, path []string) *yaml.Node {
 	for _, name := range path {

@@ -42,6 +42,18 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 
 // openServer opens a server that holds its requests until the caller closes s.announced.
 func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
+	for {
+		s, err := openWith(ctx, cfg, log, adopt)
+		inherited, ok := errors.AsType[*service.InheritedError](err)
+		if !ok {
+			return s, err
+		}
+		log.Info("the configuration lacks settings that the store has recorded, so they keep their values; `likectl doctor` shows how to undo them", "keys", inherited.Keys)
+		cfg = inherited.Config
+	}
+}
+
+func openWith(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
 	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 4), announced: make(chan struct{})}
 	s.host = host.Host{Config: cfg, Log: log, RegionMetrics: sync.OnceValue(s.metrics.Regions), Server: s}
 	if err := s.start(ctx, adopt); err != nil {

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -53,7 +54,7 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	return report.Findings
 }
 
-// DiagnoseRules says whether a start with own would be refused, or lift rules. It also returns the rules that the server would
+// DiagnoseRules says whether a start with own would be refused, inherit rules or lift them. It also returns the rules that the server would
 // run with. Other checks report a store that cannot be read.
 func DiagnoseRules(ctx context.Context, own config.Config) (served config.Config, findings []doctor.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
@@ -75,10 +76,25 @@ func DiagnoseRules(ctx context.Context, own config.Config) (served config.Config
 			}
 		}
 		served, err = rec.forServer(own, cfg, &r)
-		findings = rec.findings(served, err)
+		if inherited, ok := errors.AsType[*InheritedError](err); ok {
+			findings = append(findings, inherited.finding(own))
+			served, _, err = served.Inherit(rec.Rules())
+		}
+		findings = append(findings, rec.findings(served, err)...)
 		return nil
 	})
 	return served, findings
+}
+
+func (e *InheritedError) finding(own config.Config) doctor.Finding {
+	f := doctor.Finding{
+		Check: "inherited rules", State: doctor.Warn, Found: e.Error(),
+		Means: "they keep their recorded values", Do: "to keep them, copy them from the file that has set them",
+	}
+	if lines := own.LinesToUndo(e.Config, e.Keys); lines != "" {
+		f.Do += ". To return to the defaults, start once with these lines, within your file's own sections:\n\n" + lines
+	}
+	return f
 }
 
 func (rec recorded) findings(served config.Config, refusal error) []doctor.Finding {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"likectl/migrate"
 	"likectl/migrate/planner"
@@ -17,11 +18,22 @@ import (
 	"likectl/pkg/store/sqlstore/tables"
 )
 
-// An API server runs with its own rules and records them, but must state every setting that the store has recorded.
+// An API server runs with the rules that it states and inherits the others, and then records them all.
 // Commands and workers run with the recorded rules.
 
 // ErrRulesChanged means that a server must reopen its tier, because the store has other rules than it runs with.
 var ErrRulesChanged = errors.New("the store has other rules than this instance has started with")
+
+// InheritedError tells a server to start again with the recorded settings that its configuration lacks. Parts such as its
+// checks against abuse are built before the store is opened.
+type InheritedError struct {
+	Config config.Config
+	Keys   []string
+}
+
+func (e *InheritedError) Error() string {
+	return "the store has settings that the configuration lacks: " + strings.Join(e.Keys, ", ")
+}
 
 // ruleSource says where a tier's rules have come from.
 type ruleSource struct {
@@ -57,22 +69,11 @@ func readRecorded(ctx context.Context, db tables.Store) (rec recorded, err error
 // forCommand returns cfg with the recorded rules. The command's own file can only add or rename counters, and state the
 // item types and the kinds of ids.
 func (rec recorded) forCommand(own, cfg config.Config) config.Config {
-	cfg = rec.withItemTypes(own, cfg)
+	cfg = rec.withIDs(own, rec.withItemTypes(own, cfg))
 	if !rec.HasRules() {
 		return cfg
 	}
-
 	rules := cfg.Rules()
-	inherit := func(key string, setting *bool, recorded bool) {
-		if !own.States(key) {
-			*setting = *setting || recorded
-		}
-	}
-	inherit("ids.users", &rules.IDs.Users, rec.IDs.Users)
-	inherit("ids.items", &rules.IDs.Items, rec.IDs.Items)
-	inherit("ids.nfc", &rules.IDs.NFC, rec.IDs.NFC)
-	inherit("ids.lowercase_uuids", &rules.IDs.LowercaseUUIDs, rec.IDs.LowercaseUUIDs)
-
 	rules.Counters = rec.Counters.WithNew(rules.Counters, rec.known)
 	if rec.HasPolicy() {
 		rules.Policy = rec.Policy
@@ -95,6 +96,20 @@ func (rec recorded) forWorker(own, cfg config.Config) config.Config {
 	return cfg.WithRules(rules)
 }
 
+// withIDs gives cfg the recorded kinds of ids and their normal form, where own has none.
+func (rec recorded) withIDs(own, cfg config.Config) config.Config {
+	rules := cfg.Rules()
+	inherit := func(key string, setting *bool, recorded bool) {
+		*setting = *setting || (recorded && !own.States(key))
+	}
+	inherit("ids.users", &rules.IDs.Users, rec.IDs.Users)
+	inherit("ids.items", &rules.IDs.Items, rec.IDs.Items)
+	inherit("ids.nfc", &rules.IDs.NFC, rec.IDs.NFC)
+	inherit("ids.lowercase_uuids", &rules.IDs.LowercaseUUIDs, rec.IDs.LowercaseUUIDs)
+	cfg.IDs = cfg.WithRules(rules).IDs
+	return cfg
+}
+
 // withItemTypes gives cfg the recorded item types, unless own has some. A migration's target often lacks them.
 func (rec recorded) withItemTypes(own, cfg config.Config) config.Config {
 	types := rec.types
@@ -107,7 +122,8 @@ func (rec recorded) withItemTypes(own, cfg config.Config) config.Config {
 	return cfg
 }
 
-// forServer returns the rules of a server that was given own. A migration may have replaced own by cfg.
+// forServer returns the rules of a server that was given own. A migration may have replaced own by cfg. If an API server
+// lacks recorded settings, the error is an [InheritedError].
 func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config.Config, error) {
 	if r.Exists() && !r.Committed() && cfg.File() != own.File() {
 		cfg = planner.WithSourceRules(cfg, own, r)
@@ -115,7 +131,15 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 	if !own.Has(config.RoleAPI) {
 		return rec.forWorker(own, cfg), nil
 	}
-	return cfg, cfg.RequireRecorded(rec.Rules(), "the store")
+
+	if err := cfg.RequireURLs(rec.Rules(), "the store"); err != nil {
+		return cfg, err
+	}
+	complete, keys, err := own.Inherit(rec.Rules())
+	if len(keys) > 0 {
+		return cfg, &InheritedError{complete, keys}
+	}
+	return cfg, err
 }
 
 // followRules gives the tier the rules that its process must run with.

@@ -53,13 +53,6 @@ func missingOptions(o Options, p profile.Profile) (lines []string) {
 	}
 	require(o.Counters == nil && len(counters) > 0, "Counters", counters)
 
-	// A counter may move from one list of likers to another.
-	named := slices.Concat(o.PrivateLikers, o.OwnerLikers, o.PublicLikers)
-	isUnnamed := func(name string) bool { return !slices.Contains(named, name) }
-	private := tables.Map(p.Policy.ServiceLikers, names.Name)
-	owner := tables.Map(p.Policy.OwnerLikers, names.Name)
-	require(o.PrivateLikers == nil && slices.ContainsFunc(private, isUnnamed), "PrivateLikers", private)
-	require(o.OwnerLikers == nil && slices.ContainsFunc(owner, isUnnamed), "OwnerLikers", owner)
 	require(o.RefuseOwn == nil && len(p.Policy.RefuseOwn) > 0, "RefuseOwn", tables.Map(p.Policy.RefuseOwn, names.Name))
 	require(p.Policy.Registered && !o.Registered, "Registered", true)
 

@@ -44,6 +44,7 @@ func (w *wiring) loadRules(ctx context.Context) error {
 
 func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 	o, p := w.options, &w.profile
+	earlier := p.Rules()
 	if o.IntegerIDs {
 		p.IDs = ids.Text{}
 	} else if p.Tier == 0 {
@@ -65,7 +66,9 @@ func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 	p.Policy.ServiceLikers = tables.Map(o.PrivateLikers, setCounter)
 	p.Policy.RefuseOwn = tables.Map(o.RefuseOwn, setCounter)
 	p.Policy.Registered = o.Registered
-	w.http.Likers = httpapi.AudiencesOf(p.Policy, tables.Map(o.PublicLikers, setCounter))
+	public := tables.Map(o.PublicLikers, setCounter)
+	p.Policy = p.Rules().KeepClosed(earlier, public)
+	w.http.Likers = httpapi.AudiencesOf(p.Policy, public)
 	w.http.PublicOwners = o.PublicOwners
 
 	if w.types = map[string]likes.ItemType{}; len(o.ItemTypes) == 0 {

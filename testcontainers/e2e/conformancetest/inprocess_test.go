@@ -152,7 +152,15 @@ func TestOptionsMustStateTheRecordedRules(t *testing.T) {
 
 	err := errOf(inprocess.Open(ctx, db, inprocess.Options{}))
 	require.ErrorIs(t, err, likectl.ErrInvalid)
-	require.ErrorContains(t, err, "\tPrivateLikers: []string{\"likes\"},\n\tRefuseOwn: []string{\"likes\"},")
+	require.ErrorContains(t, err, "\tRefuseOwn: []string{\"likes\"},")
+
+	// A closed list of likers needs no option to stay closed.
+	s = open(t, db, inprocess.Options{RefuseOwn: []string{"likes"}})
+	r, url := require.New(t), mount(t, s)
+	_, token := fetch(r, http.MethodGet, url+"/token?user=bob", "", "")
+	_, likers := fetch(r, http.MethodGet, url+"/v1/likers?item_type=post&item_id=7", token, "")
+	r.Contains(likers, `"hidden":true`)
+	require.NoError(t, s.Close(ctx))
 
 	s = open(t, db, inprocess.Options{RefuseOwn: []string{}, PublicLikers: []string{"likes"}})
 	require.NoError(t, errOf(s.Like(ctx, "ann", post)))

@@ -99,8 +99,6 @@ func TestAProgramMustStateTheRecordedPolicy(t *testing.T) {
 	for _, file := range append(files, later...) {
 		_, err := inprocess.Open(t.Context(), likesqlite.Folder(unpack(t, file)), inprocess.Options{Top: true})
 		require.ErrorIs(t, err, likectl.ErrInvalid)
-		for _, line := range []string{`PrivateLikers: []string{"saves"}`, `OwnerLikers: []string{"down"}`, `RefuseOwn: []string{"likes"}`} {
-			require.ErrorContains(t, err, line)
-		}
+		require.ErrorContains(t, err, `RefuseOwn: []string{"likes"}`)
 	}
 }

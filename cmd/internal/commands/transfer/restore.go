@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -87,6 +88,9 @@ func runRestore(ctx context.Context, in io.Reader, out, errOut io.Writer, o rest
 	what := fmt.Sprintf("the backup of %s (tier %d)", sum.Header.CreatedAt.Format("2006-01-02 15:04:05 UTC"), sum.Header.Tier)
 	result := what + " is intact"
 	if !o.check {
+		if o.config, err = inheritRules(o.config, sum.Header, errOut); err != nil {
+			return err
+		}
 		into, err := restore(ctx, file, sum, errOut, o)
 		if err != nil {
 			return err
@@ -171,13 +175,17 @@ func checkBackup(ctx context.Context, in io.Reader, errOut io.Writer, path strin
 	return file, sum, err
 }
 
-// requireRules fails if cfg lacks a protection of the backup's service. Its counters alone are simply taken over.
-func requireRules(cfg config.Config, h backup.Header) error {
-	rules := stored.Rules{Counters: h.Counters, Policy: h.Policy, Features: h.Features, Guards: h.Guards}
-	if slices.Equal(cfg.Missing(rules), []string{"counters"}) {
-		return nil
+// inheritRules returns cfg with the settings of the backup's service that it lacks.
+func inheritRules(cfg config.Config, h backup.Header, errOut io.Writer) (config.Config, error) {
+	rules := stored.Rules{IDs: h.IDs, Counters: h.Counters, Policy: h.Policy, Features: h.Features, Guards: h.Guards}
+	if err := cfg.RequireURLs(rules, "the backup"); err != nil {
+		return cfg, err
 	}
-	return cfg.RequireRecorded(rules, "the backup")
+	cfg, keys, err := cfg.Inherit(rules)
+	if len(keys) > 0 {
+		_, _ = fmt.Fprintln(errOut, "note: not configured, and so taken from the backup:", strings.Join(keys, ", "))
+	}
+	return cfg, err
 }
 
 // restore loads the backup into the configured store, and returns the store's name.
@@ -186,9 +194,6 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 		return "", notRestored(ctx, err)
 	}
 	if _, err := settings.NewCounters(o.config, sum.CounterTypes, "the backup"); err != nil {
-		return "", err
-	}
-	if err := requireRules(o.config, sum.Header); err != nil {
 		return "", err
 	}
 	if o.dryRun && service.RequireStore(o.config) != nil {
@@ -225,6 +230,13 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	}
 	if err := assembly.Databases.RecordRules(ctx, header.IDs, counters, header.Policy.Or(o.config.Policy())); err != nil {
 		return "", notRestored(ctx, err)
+	}
+
+	if header.Features != nil {
+		err := stored.Edit(ctx, assembly.Databases.Tables()[0], func(p *stored.Profile) { p.Features = o.config.Rules().Features })
+		if err != nil {
+			return "", notRestored(ctx, err)
+		}
 	}
 
 	if resumes {

@@ -18,8 +18,7 @@ type Rules struct {
 	Guards   Guards    `json:"guards,omitempty"`
 }
 
-// Guards are the limits and the checks against abuse that differ from their defaults, by configuration key. No process
-// takes its values from them. They keep a server from starting without its own.
+// Guards are the limits and the checks against abuse that differ from their defaults, by configuration key.
 type Guards map[string]any
 
 // Features are the item types and the optional tables that a store's API servers use.
@@ -35,8 +34,9 @@ type Features struct {
 // Rules returns the profile's rules.
 func (p Profile) Rules() Rules { return Rules{p.IDs, p.Counters, p.Policy, p.Features, p.Guards} }
 
-// SetRules replaces the profile's rules.
+// SetRules replaces the profile's rules. A closed counter that r lacks stays closed, because it may return.
 func (p *Profile) SetRules(r Rules) {
+	r.Policy = r.KeepClosed(p.Rules(), r.Counters.served())
 	p.IDs, p.Counters, p.Policy, p.Features = r.IDs, r.Counters, r.Policy, r.Features
 	p.Guards = r.Guards
 }
