@@ -52,7 +52,7 @@ trap 'exit 130' INT TERM
 step() { # NAME COMMAND...: its output is shown when it ends, so that lanes do not mix theirs
   local name=$1 result=ok TIMEFORMAT='%0R %0U %0S' seconds user system; shift
   echo "--- $name begins; see $logs/$name.log"
-  { time ("$@") >"$logs/$name.log" 2>&1 </dev/null; } 2>"$work/$name.time" || result=FAILED
+  { time ("$@" >"$logs/$name.log" 2>&1 </dev/null); } 2>"$work/$name.time" || result=FAILED
   read -r seconds user system <"$work/$name.time"
   printf '%-14s %8d %8d  %s\n' "$name" "$seconds" $((user + system)) $result >>"$work/parts"
   { printf '\n=== %s: %s\n' "$name" $result; cat "$logs/$name.log"; } >"$work/$name.out"

@@ -325,11 +325,11 @@ func TestARunFollowsItsFileAndRefusesAStoreInUse(t *testing.T) {
 		admin, err := service.AdminClient(cfg, url)
 		require.NoError(t, err)
 		t.Cleanup(admin.Close)
-		codec, err := admin.IDs(t.Context())
+		served, err := admin.Describe(t.Context())
 		require.NoError(t, err)
-		user, err := codec.Parse(t.Context(), ids.Users, ids.Create, "1")
+		user, err := served.IDs.Parse(t.Context(), ids.Users, ids.Create, "1")
 		require.NoError(t, err)
-		item, err := codec.Parse(t.Context(), ids.Items, ids.Create, "1")
+		item, err := served.IDs.Parse(t.Context(), ids.Items, ids.Create, "1")
 		require.NoError(t, err)
 		own := likes.Edge{Counter: likes.Likes, User: likes.UserID(user[0]), Item: likes.Item{Type: 1, ID: likes.ItemID(item[0])}}
 		run := func(workload string) error {
