@@ -106,7 +106,7 @@ func (j *judge) judgeBatch(ctx context.Context, suspects []edgeRow) error {
 // gatherEvidence reads the suspects again.
 func (j *judge) gatherEvidence(ctx context.Context, suspects []edgeRow) ([]evidence, error) {
 	var edges []likes.Edge
-	var items []likes.Item
+	items := make([]likes.Item, len(suspects))
 	ends := make([]int, len(suspects))
 	for n, suspect := range suspects {
 		edges = append(edges, suspect.Edge)
@@ -115,7 +115,7 @@ func (j *judge) gatherEvidence(ctx context.Context, suspects []edgeRow) ([]evide
 			edges = append(edges, suspect.named())
 		}
 		ends[n] = len(edges)
-		items = append(items, suspect.Edge.Item)
+		items[n] = suspect.Edge.Item
 	}
 
 	var stored []store.EdgeAt

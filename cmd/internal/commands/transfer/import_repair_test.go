@@ -30,7 +30,7 @@ func TestARepairFromAPartOfTheTableRemovesNothing(t *testing.T) {
 	}
 	data := t.TempDir()
 	imported(t, data, table.String(), plainFlags(t)...)
-	firstFile := table.String()[:strings.Index(table.String(), "u1899,")]
+	firstFile, _, _ := strings.Cut(table.String(), "u1899,")
 
 	_, message := compared(t, data, table.String(), cli.Usage, plainFlags(t, "--repair", "--where", "shop=a")...)
 	require.Contains(t, message, "add --max-unlikes 1900")

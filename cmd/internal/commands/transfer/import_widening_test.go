@@ -22,19 +22,23 @@ func TestASecondImportLiftsNoRestriction(t *testing.T) {
 	}{
 		"a follower": {
 			"follows", "follower_id,followee_id\nian,eva\n", "followers",
-			[3]string{"DELETE", "/v1/follows", `{"follower_id":"ian","followee_id":"eva"}`}, [3]string{"GET", read},
+			[3]string{"DELETE", "/v1/follows", `{"follower_id":"ian","followee_id":"eva"}`},
+			[3]string{"GET", read},
 		},
 		"a block": {
 			"blocks", "blocker_id,blocked_id,action\neva,ian,unblock\n", "public",
-			[3]string{"PUT", "/v1/blocks", `{"blocker_id":"eva","blocked_id":"ian"}`}, [3]string{"GET", read},
+			[3]string{"PUT", "/v1/blocks", `{"blocker_id":"eva","blocked_id":"ian"}`},
+			[3]string{"GET", read},
 		},
 		"a block from an item": {
 			"blocks", "item_id,blocked_id,action\nx,ian,unblock\n", "public",
-			[3]string{"PUT", "/v1/blocks", `{"item_type":"post","item_id":"x","blocked_id":"ian"}`}, [3]string{"GET", read},
+			[3]string{"PUT", "/v1/blocks", `{"item_type":"post","item_id":"x","blocked_id":"ian"}`},
+			[3]string{"GET", read},
 		},
 		"a lock": {
 			"items", "item_id,locked\nx,false\n", "public",
-			[3]string{"PUT", "/v1/items", item + `,"locked":true}`}, [3]string{"POST", "/v1/like", react("ian", "likes")},
+			[3]string{"PUT", "/v1/items", item + `,"locked":true}`},
+			[3]string{"POST", "/v1/like", react("ian", "likes")},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/sqlstore/tables"
 )
 
 // Users have reacted in the belief that nobody can list them. So a counter that was closed stays closed until a
@@ -45,9 +46,5 @@ func (cs Counters) votes() (votes []likes.Counter) {
 
 // served returns the built-in sets and the configured counters.
 func (cs Counters) served() []likes.Counter {
-	all := []likes.Counter{likes.Likes, likes.Saves}
-	for _, c := range cs {
-		all = append(all, c.Stored())
-	}
-	return all
+	return append(tables.Map(slices.Collect(maps.Values(cs)), Counter.Stored), likes.Likes, likes.Saves)
 }
