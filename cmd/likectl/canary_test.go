@@ -25,7 +25,7 @@ func TestRules_AWithdrawnCanaryLeavesNone(t *testing.T) {
 	require.NoError(t, err)
 	canary.writeFile("data/secret", string(secret))
 	withGroup := strings.ReplaceAll(file, "kind: set", "kind: set, group: mood")
-	canary.restartWith(withGroup)
+	canary.restartWith(withGroup + "changes: {enabled: true}")
 	require.Contains(t, s.fails(1, "reconcile", "--all"), "different rules")
 	require.Contains(t, s.fails(2, "merge-users", "--from", "bob", "--into", "ann"), "different rules")
 	require.Contains(t, s.fails(2, "merge-items", "--from", "post:b", "--into", "post:a"), "different rules")
@@ -36,6 +36,11 @@ func TestRules_AWithdrawnCanaryLeavesNone(t *testing.T) {
 	s.awaitLog(s.log, "recorded the rules again")
 	s.must(s.beginDirect("reconcile", "--all")())
 	require.Equal(t, before, s.run("export"))
+
+	// Users have voted in secret meanwhile, and the canary's other protections stay too.
+	s.restartWith(file)
+	s.answers(`"hidden":true`, "GET", "/v1/likers?item_type=post&item_id=a&counter=star&user_id=bob", "")
+	s.answers("200 OK", "GET", "/v1/changes", "")
 
 	s.restartWith(withGroup)
 	require.Contains(t, s.must(s.beginDirect("reconcile", "--all")()), "cleared 1 vote")

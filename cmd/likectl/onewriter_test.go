@@ -73,7 +73,7 @@ func (s *service) refused(cmd *exec.Cmd) string {
 // linesToUndo returns the lines that doctor prints for the inherited settings.
 func (s *service) linesToUndo() string {
 	s.t.Helper()
-	lines := regexp.MustCompile(`(?s)inherited rules: .*?\n\n(\w+:.*?\n)(\n|OK|WARN|$)`).FindStringSubmatch(s.direct("doctor"))
+	lines := regexp.MustCompile(`(?s)OK +defaults: .*?\n\n(\w+:.*?\n)(\n|OK|WARN|$)`).FindStringSubmatch(s.direct("doctor"))
 	require.NotNil(s.t, lines)
 	return lines[1]
 }

@@ -27,6 +27,9 @@ func (c Config) Inherit(recorded profile.Rules) (Config, []string, error) {
 
 	values := valuesOf(new(c.asRecorded(recorded)))
 	own := valuesOf(&c)
+	if values[refuseOwnKey].Len() == 0 { // c lacks its counters
+		keys = slices.DeleteFunc(keys, func(key string) bool { return key == refuseOwnKey })
+	}
 	for _, key := range keys {
 		guard, isGuard := recorded.Guards[key]
 		if !isGuard {
@@ -48,6 +51,14 @@ func (c Config) Inherit(recorded profile.Rules) (Config, []string, error) {
 			strings.Join(keys, ", "), err)
 	}
 	return c, keys, nil
+}
+
+// RulesOver returns the rules that a running server records in place of those of a withdrawn one. Its counters replace
+// theirs, since a group deletes reactions. Any other key that it lacks keeps its value.
+func (c Config) RulesOver(recorded profile.Rules) (profile.Rules, error) {
+	c.spelled = append(slices.Clip(c.spelled), "counters")
+	c, _, err := c.Inherit(recorded)
+	return c.Rules(), err
 }
 
 // keepClosed closes the lists of likers that the store has closed, unless c names their counters.
@@ -92,11 +103,14 @@ func decodeInto(target reflect.Value, value any) error {
 	return decoder.Decode(value)
 }
 
+// Lines returns the values of the given keys as YAML.
+func (c Config) Lines(keys []string) string { return c.settings(keys).text() }
+
 // LinesToUndo returns the YAML with which c would not take the given keys from the store. served is what
-// [Config.Inherit] has returned with them. The kinds of ids cannot be undone.
+// [Config.Inherit] has returned with them. The stored likes depend on the kinds of ids and on the item types, which stay.
 func (c Config) LinesToUndo(served Config, keys []string) string {
 	lines := Default().settings(keys)
-	lines.drop("ids", "likers")
+	lines.drop("ids", "items.types", "likers")
 
 	named := slices.Concat(c.Likers.Owner, c.Likers.Service)
 	closed := slices.DeleteFunc(slices.Concat(served.Likers.Owner, served.Likers.Service), func(name string) bool { return slices.Contains(named, name) })

@@ -21,7 +21,12 @@ const (
 	unrecordedURL = "YOUR-URL"
 )
 
-const ownerLikersKey, serviceLikersKey = "likers.owner", "likers.service"
+// These keys name counters.
+const (
+	ownerLikersKey   = "likers.owner"
+	serviceLikersKey = "likers.service"
+	refuseOwnKey     = "items.refuse_own"
+)
 
 func isURL(key string) bool    { return oneOf(key, authorizerKey, scorerKey) }
 func isLikers(key string) bool { return oneOf(key, ownerLikersKey, serviceLikersKey) }
@@ -113,6 +118,7 @@ func (c Config) States(key string) bool {
 
 // dropped returns the recorded settings that c has at their defaults.
 func (c Config) dropped(recorded profile.Rules) written {
+	recorded.Counters = recorded.Counters.Or(c.Counters.Recorded()) // a rule may name a counter that was left out for a while
 	was := Default().WithRules(recorded)
 	w := was.customized(recordedKeys())
 	maps.Copy(w, recorded.Guards)
@@ -128,7 +134,7 @@ func (c Config) dropped(recorded profile.Rules) written {
 		}
 	}
 	if c.Visibility.Authorizer.URL != "" {
-		delete(w, "items.refuse_own")
+		delete(w, refuseOwnKey)
 	}
 
 	own := c.customized(recordedKeys())

@@ -65,6 +65,13 @@ func TestARecordedSettingIsInheritedUntilItIsUndone(t *testing.T) {
 			require.Equal(t, recorded, recordOf(t, served))
 			require.Empty(t, served.Lifts(recorded))
 
+			_, none := inherit(t, loadText(t, served.Lines(keys)), recorded)
+			require.Empty(t, none)
+			if key == "items.types" {
+				require.Empty(t, plain.LinesToUndo(served, keys))
+				return
+			}
+
 			undone, keys := inherit(t, loadText(t, plain.LinesToUndo(served, keys)), recorded)
 			require.Empty(t, keys)
 			require.Equal(t, recordOf(t, plain), recordOf(t, undone))
@@ -127,4 +134,16 @@ func TestAClosedCounterOpensOnlyByName(t *testing.T) {
 			require.ElementsMatch(t, c.closed, served.Likers.Service)
 		})
 	}
+}
+
+func TestACounterThatIsLeftOutStillRefusesOwners(t *testing.T) {
+	const heart = "counters: {heart: {id: 10, kind: set}}\n"
+	var store profile.Profile
+	var served Config
+	for _, text := range []string{heart + "items: {refuse_own: [heart]}", "counters: {}", heart} {
+		served, _ = inherit(t, loadText(t, text), store.Rules())
+		require.NotContains(t, served.Lifts(store.Rules()), refuseOwnKey)
+		store.SetRules(recordOf(t, served))
+	}
+	require.Equal(t, []string{"heart"}, served.Items.RefuseOwn)
 }

@@ -37,10 +37,7 @@ func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) 
 		require.Eventually(t, func() bool { return s.assembly().Postgres != nil && !s.host.Node.Record().Active() }, time.Minute, 20*time.Millisecond)
 		without := s.assembly().Config
 		without.IDs.NFC = false
-		require.NoError(t, service.Target{Config: without}.With(ctx, service.Options{}, func(opened *service.Service) error {
-			require.True(t, opened.IDs.NFC, "the command takes it from the store")
-			return nil
-		}))
+		require.ErrorContains(t, service.Target{Config: without, Admin: ""}.With(ctx, service.Options{}, func(*service.Service) error { return nil }), "set ids.nfc to true")
 	})
 
 	cfg := byFolder(t.TempDir())

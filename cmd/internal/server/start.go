@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -42,15 +43,18 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 
 // openServer opens a server that holds its requests until the caller closes s.announced.
 func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
-	for {
-		s, err := openWith(ctx, cfg, log, adopt)
-		inherited, ok := errors.AsType[*service.InheritedError](err)
-		if !ok {
-			return s, err
-		}
-		log.Info("the configuration lacks settings that the store has recorded, so they keep their values; `likectl doctor` shows how to undo them", "keys", inherited.Keys)
-		cfg = inherited.Config
+	s, err := openWith(ctx, cfg, log, adopt)
+	inherited, ok := errors.AsType[*service.InheritedError](err)
+	if !ok {
+		return s, err
 	}
+
+	log.Info("the store has recorded settings that the configuration does not undo, so they keep their values; `likectl doctor` shows them", "keys", inherited.Keys)
+	s, err = openServer(ctx, inherited.Config, log, adopt)
+	if err != nil {
+		err = fmt.Errorf("%w\nThis start has taken %s from the store; `likectl doctor` prints the lines that undo that", err, strings.Join(inherited.Keys, ", "))
+	}
+	return s, err
 }
 
 func openWith(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {

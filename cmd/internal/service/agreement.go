@@ -71,6 +71,7 @@ func runningRules(ctx context.Context, registry migrate.Registry) (digests []str
 }
 
 // RestoreRules records an API server's rules again if another server has replaced them, and all running ones agree.
+// The protections that the other server has added stay.
 func (a *Assembly) RestoreRules(ctx context.Context) error {
 	if a.onSQLite() || !a.local.setsRules.Load() {
 		return nil
@@ -85,15 +86,20 @@ func (a *Assembly) RestoreRules(ctx context.Context) error {
 	if err != nil || !slices.Equal(running, []string{own}) {
 		return err
 	}
-	var changed []string
-	rules := a.Config.Rules()
-	err = stored.Replace(ctx, db, func(p *stored.Profile) {
-		changed = p.Rules().Differences(rules)
-		p.SetRules(rules)
-	})
+
+	recorded, err := stored.Read(ctx, db)
 	if err != nil {
 		return err
 	}
+	rules, err := a.Config.RulesOver(recorded.Rules())
+	if err != nil {
+		return err
+	}
+	if err := stored.Replace(ctx, db, func(p *stored.Profile) { p.SetRules(rules) }); err != nil {
+		return err
+	}
+
+	changed := recorded.Rules().Differences(rules)
 	if len(changed) > 0 {
 		a.log.Warn("recorded the rules again, since all running API servers have them", "keys", changed)
 	}

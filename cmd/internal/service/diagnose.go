@@ -77,7 +77,7 @@ func DiagnoseRules(ctx context.Context, own config.Config) (served config.Config
 		}
 		served, err = rec.forServer(own, cfg, &r)
 		if inherited, ok := errors.AsType[*InheritedError](err); ok {
-			findings = append(findings, inherited.finding(own))
+			findings = inherited.findings(own)
 			served, _, err = served.Inherit(rec.Rules())
 		}
 		findings = append(findings, rec.findings(served, err)...)
@@ -86,15 +86,19 @@ func DiagnoseRules(ctx context.Context, own config.Config) (served config.Config
 	return served, findings
 }
 
-func (e *InheritedError) finding(own config.Config) doctor.Finding {
-	f := doctor.Finding{
-		Check: "inherited rules", State: doctor.Warn, Found: e.Error(),
-		Means: "they keep their recorded values", Do: "to keep them, copy them from the file that has set them",
-	}
+func (e *InheritedError) findings(own config.Config) []doctor.Finding {
+	all := []doctor.Finding{{
+		Check: "inherited rules", State: doctor.Warn, Found: e.Error(), Means: "they keep their recorded values",
+		Do: "to state them, put these lines into your file, in place of its own for these keys:\n\n" + e.Config.Lines(e.Keys),
+	}}
 	if lines := own.LinesToUndo(e.Config, e.Keys); lines != "" {
-		f.Do += ". To return to the defaults, start once with these lines, within your file's own sections:\n\n" + lines
+		all = append(all, doctor.Finding{
+			Check: "defaults", State: doctor.OK, Found: "inherited rules can return to their defaults",
+			Means: "that lifts what they protect; likers.everyone shows every signed-in user who has reacted, also in the past",
+			Do:    "start once with those of these lines that you want:\n\n" + lines,
+		})
 	}
-	return f
+	return all
 }
 
 func (rec recorded) findings(served config.Config, refusal error) []doctor.Finding {

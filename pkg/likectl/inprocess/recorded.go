@@ -53,7 +53,9 @@ func missingOptions(o Options, p profile.Profile) (lines []string) {
 	}
 	require(o.Counters == nil && len(counters) > 0, "Counters", counters)
 
-	require(o.RefuseOwn == nil && len(p.Policy.RefuseOwn) > 0, "RefuseOwn", tables.Map(p.Policy.RefuseOwn, names.Name))
+	isLeftOut := func(c likes.Counter) bool { return c.IsConfigured() && names[c] == "" }
+	refuseOwn := slices.DeleteFunc(slices.Clone(p.Policy.RefuseOwn), isLeftOut)
+	require(o.RefuseOwn == nil && len(refuseOwn) > 0, "RefuseOwn", tables.Map(refuseOwn, names.Name))
 	require(p.Policy.Registered && !o.Registered, "Registered", true)
 
 	if f := p.Features; f != nil {

@@ -93,7 +93,8 @@ unlocks it. After the first import, only --widen adds a follow or lifts a block.
   likectl import votes.csv --columns user_id=UserId,item_id=PostId,liked_at=Created --item-type post
   likectl import likes.tsv --no-header --columns user_id=1,item_id=2,liked_at=4 --item-type post
   likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post
-  likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post --compare --differences diff.csv
+  likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post --compare
+  likectl import likes.csv --repair --dry-run --differences differences.csv
   likectl import votes.csv --columns counter=v --map counter:1=upvote,-1=downvote --where gone_at=
   likectl import posts.csv --kind items --columns item_id=id,owner_id=author --item-type post
   zcat old.csv.gz | likectl import - --on-error skip --output json

@@ -34,9 +34,16 @@ type Features struct {
 // Rules returns the profile's rules.
 func (p Profile) Rules() Rules { return Rules{p.IDs, p.Counters, p.Policy, p.Features, p.Guards} }
 
-// SetRules replaces the profile's rules. A closed counter that r lacks stays closed, because it may return.
+// SetRules replaces the profile's rules. A counter that r lacks keeps its restrictions, because it may return.
 func (p *Profile) SetRules(r Rules) {
-	r.Policy = r.KeepClosed(p.Rules(), r.Counters.served())
+	served := r.Counters.served()
+	r.Policy = r.KeepClosed(p.Rules(), served)
+	for _, c := range p.Policy.RefuseOwn {
+		if !slices.Contains(served, c) && !slices.Contains(r.Policy.RefuseOwn, c) {
+			r.Policy.RefuseOwn = append(slices.Clip(r.Policy.RefuseOwn), c)
+		}
+	}
+
 	p.IDs, p.Counters, p.Policy, p.Features = r.IDs, r.Counters, r.Policy, r.Features
 	p.Guards = r.Guards
 }
