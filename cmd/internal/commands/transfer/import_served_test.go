@@ -138,7 +138,9 @@ func TestNormalizedIDs(t *testing.T) {
 	require.EqualValues(t, 4, r.Changed)
 	require.Contains(t, refusal(t, exact, normalized, rows), "would make unreachable")
 	imported(t, data, rows, "-c", file, "--item-type", "post")
-	require.Contains(t, refusal(t, data, textIDs, rows), "set ids.nfc to true")
+	require.Contains(t, refusal(t, data, strings.Replace(normalized, "nfc: true", "nfc: false", 1), rows), "set ids.nfc to true")
+	r, _ = imported(t, data, rows, "-c", write(t, "likectl.yaml", textIDs), "--item-type", "post")
+	require.Zero(t, r.Changed, "a file without the keys takes them from the store")
 
 	_, call := serve(t, file, data)
 	page := call("GET", "/v1/reactions?item_type=post&counter_types=likes&item_ids=%C3%BC,u%CC%88&user_id="+strings.ToUpper(user), "")
