@@ -111,7 +111,8 @@ func (p planner) checkAdded(target config.Config, recorded profile.Policy) {
 func (p planner) checkLacking(target config.Config, recorded profile.Rules) {
 	from, to := p.Route[0], p.Route[len(p.Route)-1]
 	addsRegions := !to.Embedded && len(to.RegionsBeyond(from)) > 0
-	missing, lifted := target.Missing(recorded), target.Lifts(recorded)
+	missing := target.Missing(recorded)
+	lifted := target.Lifts(recorded)
 	if differing := slices.Concat(missing, lifted); addsRegions && len(differing) > 0 {
 		p.Fail("target rules", fmt.Sprintf("%s lacks or lifts %s", target.File(), strings.Join(differing, ", ")),
 			"a new region has only this file, and would differ from the others", "copy them to the file")

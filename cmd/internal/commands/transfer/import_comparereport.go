@@ -194,7 +194,8 @@ func (r *comparisonReport) conclusion() string {
 		return ""
 	}
 
-	added, times := cli.Count(r.Repair.Likes, "like"), cli.Count(r.Repair.Times, "wrong time")
+	added := cli.Count(r.Repair.Likes, "like")
+	times := cli.Count(r.Repair.Times, "wrong time")
 	if !r.Repair.Done {
 		return fmt.Sprintf("a repair would add %s, remove %d and correct %s; nothing was changed", added, r.Repair.Unlikes, times)
 	}
