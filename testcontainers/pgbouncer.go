@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,10 +18,10 @@ type PgBouncer struct{ *Container }
 
 // StartPgBouncer starts a pooler for this test alone that keeps at most size sessions per
 // database of the server at upstream. With 1, every client gets the session that the one
-// before has left.
-func StartPgBouncer(tb testing.TB, upstream string, size int) PgBouncer {
+// before has left. Further lines of configuration override the usual ones.
+func StartPgBouncer(tb testing.TB, upstream string, size int, lines ...string) PgBouncer {
 	tb.Helper()
-	return PgBouncer{startEdge(tb, pgbouncerImage, pgbouncerFile, pgbouncerConfig(upstream, size))}
+	return PgBouncer{startEdge(tb, pgbouncerImage, pgbouncerFile, pgbouncerConfig(upstream, size, lines...))}
 }
 
 // OpenPgBouncer is [StartPgBouncer] for a program.
@@ -29,7 +30,7 @@ func OpenPgBouncer(ctx context.Context, upstream string, size int) (PgBouncer, e
 	return PgBouncer{c}, err
 }
 
-func pgbouncerConfig(upstream string, size int) func(addr string) string {
+func pgbouncerConfig(upstream string, size int, lines ...string) func(addr string) string {
 	return func(addr string) string {
 		host, port, _ := net.SplitHostPort(upstream)
 		_, listen, _ := net.SplitHostPort(addr)
@@ -44,7 +45,8 @@ pool_mode = transaction
 default_pool_size = %d
 max_client_conn = 500
 server_login_retry = 0.1
-`, host, port, listen, size)
+%s
+`, host, port, listen, size, strings.Join(lines, "\n"))
 	}
 }
 

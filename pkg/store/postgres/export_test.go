@@ -93,3 +93,8 @@ func LifetimeJitter(s *Store) time.Duration { return s.pool.driver.Config().MaxC
 func (s *Store) CheckDurability(ctx context.Context) ([]Finding, error) {
 	return durability(ctx, &s.pool)
 }
+
+// Sleep keeps one of the store's connections busy.
+func Sleep(ctx context.Context, s *Store, d time.Duration) error {
+	return s.pool.QueryRow(ctx, "select pg_sleep($1)::text", d.Seconds()).Scan(new(string))
+}

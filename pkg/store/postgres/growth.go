@@ -3,12 +3,10 @@ package postgres
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
@@ -17,8 +15,7 @@ import (
 // whichever is free first. So a server or a pooler that has no further connection delays a statement, but never fails it.
 
 const (
-	// BasicConns is how many connections a pool may always try to open. It opens more only while a fifth of the server's
-	// stay free for other clients.
+	// BasicConns is how many connections a pool needs to serve well. See [pool.leaveRoom] for when it opens more.
 	BasicConns = 8
 	// growthPause is how long a pool does without a further connection after it was denied one.
 	growthPause = 2 * time.Second
@@ -188,23 +185,6 @@ func isDenial(err error) bool {
 func (p *pool) beforeConnect(ctx context.Context) error {
 	if ctx.Value(takesAny{}) != nil && p.open() > 0 {
 		return errNotFirst
-	}
-	return nil
-}
-
-// leaveRoom returns errServerBusy if a new connection beyond [BasicConns] would be among the server's last.
-func (p *pool) leaveRoom(ctx context.Context, conn *pgx.Conn) error {
-	if ctx.Value(inBackground{}) == nil || p.open() < BasicConns {
-		return nil
-	}
-
-	row, err := texts(ctx, conn.PgConn(),
-		"select sum(numbackends) > current_setting('max_connections')::int * 4 / 5 from pg_catalog.pg_stat_database")
-	if err != nil {
-		return fmt.Errorf("count the server's connections: %w", err)
-	}
-	if row[0] == "t" {
-		return errServerBusy
 	}
 	return nil
 }

@@ -96,20 +96,24 @@ type TableHealth struct {
 }
 
 const (
-	// connectionsSQL combines the limits of the server, the role and the database. Each counts only its own sessions.
-	connectionsSQL = `
-with others as (
-	select usename = current_user as same_role, datname = current_database() as same_database
-	from pg_stat_activity
-	where coalesce(backend_type, 'client backend') = 'client backend'
-		and datname is not null and not (usename = current_user and datname = current_database()))
-select min(allowed), min(allowed) - min(allowed - used) from (values
+	// limitsSQL combines the limits of the server, the role and the database. Each counts only its own sessions.
+	limitsSQL = `
+select min(allowed) as allowed, min(allowed - used) as free from (values
 	(current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
-		- coalesce(current_setting('reserved_connections', true)::int, 0), (select count(*) from others)),
-	((select rolconnlimit from pg_roles where rolname = current_user), (select count(*) from others where same_role)),
-	((select datconnlimit from pg_database where datname = current_database()), (select count(*) from others where same_database))
+		- coalesce(current_setting('reserved_connections', true)::int, 0), (select count(*) from sessions)),
+	((select rolconnlimit from pg_roles where rolname = current_user), (select count(*) from sessions where same_role)),
+	((select datconnlimit from pg_database where datname = current_database()), (select count(*) from sessions where same_database))
 ) limits (allowed, used)
 where allowed >= 0`
+	sessionsSQL = `
+	select usename = current_user as same_role, datname = current_database() as same_database
+	from pg_stat_activity
+	where coalesce(backend_type, 'client backend') = 'client backend' and datname is not null`
+	freeConnectionsSQL = "with sessions as (" + sessionsSQL + ")" + limitsSQL
+	// connectionsSQL returns the lowest limit, and how much of it clients other than likectl use.
+	connectionsSQL = "with sessions as (" + sessionsSQL + " and not (usename = current_user and datname = current_database()))" +
+		"select allowed, allowed - free from (" + limitsSQL + ") lowest"
+
 	serverSQL = `
 select current_setting('server_version'),
 	pg_is_in_recovery() or (select reset_val from pg_settings where name = 'default_transaction_read_only') = 'on',

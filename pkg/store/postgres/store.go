@@ -63,6 +63,8 @@ type Store struct {
 	hasNotes  atomic.Bool  // likectl_notes existed at the last read
 	hintsFrom atomic.Int64 // store.Write.First is ignored until this time, in Unix nanoseconds
 
+	plainConfig func() *pgx.ConnConfig // for a connection outside the pool
+
 	runChecks func(context.Context) error // runs the startup checks
 	checking  chan struct{}               // held while the startup checks run
 	refusal   string                      // the last logged failure of those checks; guarded by checking
@@ -113,11 +115,12 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	// Check the database on a connection of its own, which lacks the pool's hooks.
 	plain := config.ConnConfig.Copy()
 	renewCredentials := connstring.Renewing(c.DSN, &plain.Config)
-	s.runChecks = func(ctx context.Context) error {
+	s.plainConfig = func() *pgx.ConnConfig {
 		own := plain.Copy()
 		renewCredentials(&own.Config)
-		return s.inspect(ctx, c, own)
+		return own
 	}
+	s.runChecks = func(ctx context.Context) error { return s.inspect(ctx, c, s.plainConfig()) }
 	if c.Readmit != nil {
 		s.recheck = func(ctx context.Context, server net.Addr) error { return recheckWith(ctx, c, server) }
 	}
@@ -183,7 +186,7 @@ func (s *Store) setPoolHooks(config *pgxpool.Config, statementTimeout time.Durat
 
 	setup := sessionSQL(statementTimeout) + s.path.column(false) + s.writerColumn(false)
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		if err := s.withSetupTimeout(ctx, func(ctx context.Context) error { return s.pool.leaveRoom(ctx, conn) }); err != nil {
+		if err := s.withSetupTimeout(ctx, func(ctx context.Context) error { return s.pool.leaveRoom(ctx, conn, s.plainConfig) }); err != nil {
 			return err
 		}
 		if err := s.readmit(ctx, sessionOf(conn)); err != nil {
