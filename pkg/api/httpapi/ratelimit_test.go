@@ -252,6 +252,25 @@ func TestRates_TheClientIsWhoTheTrustedProxiesSay(t *testing.T) {
 	require.NotEqual(t, addrKey(netip.MustParseAddr("192.0.2.1")), addrKey(netip.MustParseAddr("192.0.2.2")))
 }
 
+func TestRates_FlysProxyAppendsTheAppsAddress(t *testing.T) {
+	f, _ := limited(t, 1)
+	f.api.cfg.Rates.Proxies = []netip.Prefix{netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.0.2.0/24")}
+	client := func(headers ...string) string {
+		r := f.request("GET", "/v1/count", "", "", headers...)
+		r.RemoteAddr = "172.16.0.1:1"
+		return (&call{api: f.api, r: r}).client().String()
+	}
+	viaFly := []string{"Fly-Client-IP", "198.51.100.7", "X-Forwarded-For", "203.0.113.9, 198.51.100.7, 66.241.124.1"}
+
+	t.Setenv("FLY_APP_NAME", "")
+	require.Equal(t, "66.241.124.1", client(viaFly...), "elsewhere, the client has sent the rest")
+
+	t.Setenv("FLY_APP_NAME", "likes")
+	require.Equal(t, "198.51.100.7", client(viaFly...))
+	require.Equal(t, "198.51.100.7", client("Fly-Client-IP", "192.0.2.1", "X-Forwarded-For", "198.51.100.7, 192.0.2.1, 66.241.124.1"), "behind a CDN")
+	require.Equal(t, "198.51.100.7", client("X-Forwarded-For", "198.51.100.7"), "from a backend on the private network")
+}
+
 func TestRates_AProxyThatMayBeMissingIsToldOnce(t *testing.T) {
 	f, _ := limited(t, 1)
 	for _, peer := range []string{"198.51.100.7:1", "10.1.1.1:1", "10.1.1.1:1"} {

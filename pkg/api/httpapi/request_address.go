@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 	"net/netip"
+	"os"
 	"strconv"
 	"strings"
 )
@@ -22,12 +23,17 @@ func (c *call) client() netip.Addr {
 	}
 
 	// Go through the hops from the last to the first. A header may have several lines, each with a list of hops.
+	skip := endsWithOwnAddress(c.r.Header)
 	for i := len(lines) - 1; i >= 0; i-- {
 		for rest := lines[i]; rest != ""; {
 			comma := strings.LastIndexByte(rest, ',')
 			hop := strings.TrimSpace(rest[comma+1:])
 			rest = rest[:max(comma, 0)]
 			if hop == "" {
+				continue
+			}
+			if skip {
+				skip = false
 				continue
 			}
 
@@ -46,6 +52,12 @@ func (c *call) client() netip.Addr {
 		}
 	}
 	return peer
+}
+
+// endsWithOwnAddress reports whether a request has passed the proxy of Fly.io, which appends the app's public address after
+// the client's. Elsewhere, a client could send that proxy's header itself.
+func endsWithOwnAddress(h http.Header) bool {
+	return len(h["Fly-Client-Ip"]) > 0 && os.Getenv("FLY_APP_NAME") != ""
 }
 
 // forwarded returns the values of the first forwarding header that is present.
