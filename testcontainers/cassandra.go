@@ -38,7 +38,7 @@ func StartCassandra(tb testing.TB) *Cassandra {
 func SharedCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
 	open := func(ctx context.Context) (*Cassandra, error) {
-		return openCassandra(ctx, " -Dcassandra.test.flush_local_schema_changes=false -Dcassandra.unsafesystem=true -Dcassandra.settings.auto_snapshot=false")
+		return openCassandra(ctx, " -Dcassandra.test.flush_local_schema_changes=false -Dcassandra.unsafesystem=true")
 	}
 	return share(tb, kind[*Cassandra]{"cassandra", open, adoptCassandra})
 }
@@ -95,6 +95,7 @@ func cassandraTuning() string {
 		"num_tokens=1", "commitlog_segment_size=8MiB", "concurrent_reads=8", "concurrent_writes=64", "concurrent_counter_writes=4",
 		"key_cache_size=0MiB", "counter_cache_size=0MiB", "memtable_heap_space=64MiB", "memtable_offheap_space=64MiB",
 		"read_request_timeout=10s", "write_request_timeout=10s",
+		"partition_keys_in_select_fail_threshold=64", "in_select_cartesian_product_fail_threshold=64", // the lowest that the manual allows
 	}
 	return options + " -Dcassandra.settings." + strings.Join(settings, " -Dcassandra.settings.")
 }

@@ -40,6 +40,9 @@ type Registers interface {
 	// item. Pass the zero Item to delete all of them. newest is the highest clock among them. The deletion may hide
 	// later writes to that range from the by-user table, but none with a higher clock.
 	DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item, newest likes.Clock) error
+	// DropHidden deletes the likes of an erased user's edge that only LatestLikers returns, and reports whether there
+	// were any. They were written after the edge's deletion, which hides them from the other methods.
+	DropHidden(ctx context.Context, e likes.Edge) (found bool, err error)
 
 	// Scan returns a page of about limit registers, in no particular order. Pass a nil cursor for the first page. The
 	// returned cursor is nil after the last page.

@@ -139,6 +139,9 @@ func (s *Store) eraseNext(ctx context.Context, e *erasure, into likes.UserID, li
 	}
 
 	if len(rows) > 0 {
+		if err := s.dropHidden(ctx, rows); err != nil {
+			return 0, err
+		}
 		if err := s.send(ctx, e, rows, into); err != nil {
 			return 0, err
 		}

@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/listing"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sharding/slots"
 	containers "likectl/testcontainers"
@@ -336,6 +337,12 @@ func TestARepeatedErasureFindsTheLikesSinceAFailover(t *testing.T) {
 	posts = append(posts, 30, 40)
 	require.Equal(t, []int64{1, 1, 1, 1}, f.counts(t, posts...))
 
+	// The erasure's deletions hide a new like of the same item, and so also its unlike.
+	for _, m := range []likes.Mutation{op(likes.Set, 1, 10), op(likes.Set, 1, 11), op(likes.Clear, 1, 11), op(likes.Set, 1, 11)} {
+		require.NoError(t, f.apply(ctx, m))
+		require.NoError(t, settled(ctx, f.process))
+	}
+
 	f.erase(t, 1, 0)
 	for _, id := range posts {
 		left, _, err := f.stores.Registers.ByItem(ctx, key(id), 0, 10)
@@ -343,6 +350,14 @@ func TestARepeatedErasureFindsTheLikesSinceAFailover(t *testing.T) {
 		require.Empty(t, left)
 	}
 	require.Equal(t, []int64{0, 0, 0, 0}, f.counts(t, posts...))
+
+	latest, err := f.stores.Registers.LatestLikers(ctx, likes.Likes, []likes.Item{post(10), post(11)}, listing.Start(), 10)
+	require.NoError(t, err)
+	for _, likers := range latest {
+		require.Len(t, likers, 1)
+		require.EqualValues(t, 2, likers[0].Edge.User)
+	}
+	require.Equal(t, []int64{1, 1}, f.counts(t, 10, 11))
 }
 
 // Cassandra reads through deleted rows, so a step must not read from the start of the user's partition.

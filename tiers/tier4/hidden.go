@@ -10,11 +10,33 @@ import (
 
 // If a failover loses an erasure, the user can get new edges. The erasure's deletions remain in the edge store, and hide
 // those with an older clock, as from an import or a merge, from the table by user. The repeated erasure therefore looks
-// the user up in every item.
+// the user up in every item. They also hide a new like of an erased item from the table by item, but not from its count
+// and its latest likers.
 
 // ofLostErasure reports whether a row is left by an erasure that its database has lost. The database has then applied
 // the erasure's log records again, as ordinary unlikes with the highest clock.
 func ofLostErasure(r store.SlotEdge) bool { return !r.Liked && r.Clock == likes.MaxClock }
+
+// dropHidden removes the likes that the deletions of a lost erasure hide among the rows, and recounts their items.
+func (s *Store) dropHidden(ctx context.Context, rows []store.SlotEdge) error {
+	var keys []store.Key
+	for _, r := range rows {
+		if !ofLostErasure(r) {
+			continue
+		}
+		err := s.ledgers[0].ask(ctx, func(ctx context.Context, registers store.Registers) error {
+			found, err := registers.DropHidden(ctx, r.Edge)
+			if found {
+				keys = append(keys, store.KeyOf(r.Edge))
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return s.recountAll(ctx, keys)
+}
 
 // search is the progress of a search for a user's edges in the table by item.
 type search struct {

@@ -74,6 +74,23 @@ func TestLikersByTimeAreListedBeforeAndAfterTheFill(t *testing.T) {
 	}))
 	requirePages([]likes.UserID{2, 6}, []likes.UserID{1}, nil)
 
+	// The tests' nodes have the guardrails that the manual allows.
+	var feed []likes.Item
+	for id := range 100 {
+		feed = append(feed, post(1+id))
+	}
+	_, err = s.LatestLikers(ctx, likes.Likes, feed, listing.Start(), 2)
+	require.NoError(t, err)
+
 	require.NoError(t, cassandra.Truncate(ctx, c))
 	require.True(t, filled(), "an emptied keyspace")
+
+	snapshots := func() []string {
+		found, err := cassandra.Inspect(ctx, c)
+		require.NoError(t, err)
+		return found.Snapshots
+	}
+	require.Empty(t, snapshots(), "erasures would not reach them")
+	require.NoError(t, session.Query("TRUNCATE item_likes").Exec())
+	require.Len(t, snapshots(), 1, "an operator's mistake")
 }

@@ -238,6 +238,13 @@ func (s *Store) deleteAndRecount(ctx context.Context, rows []store.SlotEdge) err
 			keys = append(keys, store.KeyOf(r.Edge))
 		}
 	}
+	return s.recountAll(ctx, keys)
+}
+
+func (s *Store) recountAll(ctx context.Context, keys []store.Key) error {
+	if len(keys) == 0 {
+		return nil
+	}
 	err := s.RepairAll(ctx, keys)
 	return errors.Join(err, s.FinishRepairs(ctx))
 }

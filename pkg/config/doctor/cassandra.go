@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -40,6 +41,7 @@ func (r *Report) cassandra(ctx context.Context, cfg config.Config) {
 				"no like is at risk, but the latest likers are slow, and fail for large items", "likectl schema up, once every instance runs this release")
 		}
 		r.keyspace(c, found)
+		r.snapshots(c, found)
 	}
 }
 
@@ -66,6 +68,14 @@ func (r *Report) keyspace(c cassandra.Config, found cassandra.Found) {
 		r.ok(commitLog, "commitlog_sync is "+found.CommitLog+" on the node that answered", "an acknowledged write is on disk")
 	}
 	r.groupCommit(found)
+}
+
+func (r *Report) snapshots(c cassandra.Config, found cassandra.Found) {
+	if len(found.Snapshots) == 0 {
+		return
+	}
+	r.bad(Warn, "cassandra snapshots", "the node that answered has kept "+strings.Join(found.Snapshots, ", "), "erasures do not reach these copies",
+		fmt.Sprintf("on every node, remove each name that `nodetool listsnapshots` shows, as with `nodetool clearsnapshot -t %s -- %s`", found.Snapshots[0], c.Keyspace))
 }
 
 // groupCommit warns of too few writing threads. With group commit, each of them waits for the window to end.

@@ -2,6 +2,8 @@ package cassandra
 
 import (
 	"context"
+	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -18,9 +20,6 @@ const (
 	latestTable  = "item_latest"
 	insertLatest = "INSERT INTO item_latest (counter, item_type, item_id, stripe, liked_at, user_id) VALUES (?, ?, ?, ?, ?, ?) USING TIMESTAMP ?"
 	ofLatest     = ofItem + " AND stripe = ? AND liked_at = ? AND user_id = ?"
-
-	// latestPartitions limits the partitions of one read. ScyllaDB refuses more.
-	latestPartitions = 100
 
 	// maxScanned limits the edges of an item that are read while item_latest is incomplete.
 	maxScanned = 10_000
@@ -60,6 +59,34 @@ func (s *Store) putByTime(batch *gocql.Batch, r store.SlotEdge, old likes.Regist
 	}
 }
 
+// DropHidden implements [store.Registers]. Nothing tells the times of the rows, so it reads the edge's whole partition.
+func (s *Store) DropHidden(ctx context.Context, e likes.Edge) (found bool, err error) {
+	const page = "SELECT liked_at, user_id FROM item_latest" + ofItem + " AND stripe = ? AND (liked_at, user_id) < (?, ?) LIMIT ?"
+	of := s.stripeOf(e)
+	at, user := int64(math.MaxInt64), int64(0)
+
+	for more := true; more && err == nil; {
+		err = s.do(ctx, "erase a user's likes", likes.ErrUncertain, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
+			rows := on.Query(page, itemArgs(of.Key, of.n, at, user, likes.MaxPage)...).WithContext(ctx).Iter()
+			more = false
+			for rowAt, rowUser := at, user; rows.Scan(&rowAt, &rowUser); at, user = rowAt, rowUser {
+				more = true
+				if likes.UserID(rowUser) != e.User {
+					continue
+				}
+
+				found = true
+				err := on.Query("DELETE FROM item_latest"+usingMaxTimestamp+ofLatest, itemArgs(of.Key, of.n, rowAt, rowUser)...).WithContext(ctx).Exec()
+				if err != nil {
+					return errors.Join(err, rows.Close())
+				}
+			}
+			return rows.Close()
+		})
+	}
+	return found, err
+}
+
 // LatestLikers implements [store.Registers]. Each statement reads all stripes of a few items of one type, and the
 // statements run at the same time.
 func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, items []likes.Item, after likes.Member, limit int) ([][]likes.Member, error) {
@@ -74,7 +101,7 @@ func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, items []likes
 	const cql = "SELECT item_id, liked_at, user_id FROM item_latest WHERE counter = ? AND item_type = ? AND item_id IN ? AND stripe IN ? " +
 		"AND (liked_at, user_id) < (?, ?) PER PARTITION LIMIT ?"
 	stripes := s.allStripes()
-	groups := byPartition(len(items), max(1, latestPartitions/len(stripes)), func(i int) likes.ItemType { return items[i].Type })
+	groups := byPartition(len(items), max(1, perStatement/len(stripes)), func(i int) likes.ItemType { return items[i].Type })
 	pages := make([][]likes.Member, len(items))
 	err = s.readLikers(ctx, "read the latest likers", len(groups), func(ctx context.Context, on *gocql.Session, g int) error {
 		itemType := items[groups[g][0]].Type

@@ -73,7 +73,7 @@ func FillByTime(ctx context.Context, c Config, scan *forecast.Scan) error {
 	defer on.Close()
 
 	// An instance of an earlier release may have left the rows of likes that it has removed.
-	err = on.Query("TRUNCATE item_latest").WithContext(ctx).Exec()
+	err = truncate(ctx, on, c.Keyspace, latestTable)
 	if err == nil {
 		err = s.fillByTime(ctx, scan)
 	}

@@ -17,7 +17,8 @@ const (
 	ofItem = " WHERE counter = ? AND item_type = ? AND item_id = ?"
 	ofUser = " WHERE user_id = ? AND counter = ?"
 
-	// perStatement limits the rows per partition in one read or batch. It stays below Cassandra's batch size warning.
+	// perStatement limits the rows per partition in one read or batch, and the partitions of one read. It stays below
+	// Cassandra's batch size warning, and within the guardrails that the manual allows.
 	perStatement = 64
 )
 

@@ -50,6 +50,8 @@ type Found struct {
 	ConcurrentWrites int
 	// RestrictsTimestamps means that the node is a ScyllaDB that refuses timestamps far from its clock.
 	RestrictsTimestamps bool
+	// Snapshots names the copies that the node made when it emptied or dropped a table of the keyspace.
+	Snapshots []string
 
 	scylla bool
 }
@@ -151,7 +153,18 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 	f.CommitLog = setting("commitlog_sync")
 	f.RestrictsTimestamps = setting("restrict_future_timestamp") == "true"
 	f.ConcurrentWrites, _ = strconv.Atoi(setting("concurrent_writes"))
+	f.Snapshots = automaticSnapshots(query("SELECT name, keyspace_name FROM system_views.snapshots").Iter(), c.Keyspace)
 	return f, nil
+}
+
+func automaticSnapshots(rows *gocql.Iter, keyspace string) (names []string) {
+	for name, of := "", ""; rows.Scan(&name, &of); {
+		if of == keyspace && (strings.HasPrefix(name, "truncated-") || strings.HasPrefix(name, "dropped-")) {
+			names = append(names, name)
+		}
+	}
+	_ = rows.Close() // only Cassandra 4.1 and later list their snapshots
+	return names
 }
 
 // SchemaUp makes the keyspace and the tables that are missing, and returns the tables' names.
@@ -187,6 +200,8 @@ func SchemaUp(ctx context.Context, c Config) (made []string, err error) {
 			return nil, likes.Errorf(likes.ErrUncertain, "make the schema of %v; it is safe to run the command again: %w", c, err)
 		}
 	}
+
+	allowSnapshots(ctx, s, c.Keyspace, latestTable, false) // the manual has operators empty that table
 
 	if len(found.Missing) == len(tables) { // there are no likes to index
 		if err := markFilled(ctx, s, c.Keyspace); err != nil {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gocql/gocql"
+
 	"likectl/pkg/likes"
 )
 
@@ -25,7 +27,7 @@ func Truncate(ctx context.Context, c Config) error {
 		if slices.Contains(found.Missing, t.name) {
 			continue
 		}
-		err := s.Query(fmt.Sprintf("TRUNCATE %s.%s", c.Keyspace, t.name)).WithContext(ctx).Exec()
+		err := truncate(ctx, s, c.Keyspace, t.name)
 		if err == nil && t.name == latestTable {
 			err = markFilled(ctx, s, c.Keyspace)
 		}
@@ -34,4 +36,19 @@ func Truncate(ctx context.Context, c Config) error {
 		}
 	}
 	return nil
+}
+
+// truncate empties a table without a snapshot, which would keep the rows of users who are erased later.
+func truncate(ctx context.Context, on *gocql.Session, keyspace, table string) error {
+	allowSnapshots(ctx, on, keyspace, table, false)
+	if table != latestTable { // a snapshot saves the edges from an operator's mistake
+		defer allowSnapshots(ctx, on, keyspace, table, true)
+	}
+	return on.Query(fmt.Sprintf("TRUNCATE %s.%s", keyspace, table)).WithContext(ctx).Exec()
+}
+
+// allowSnapshots sets whether emptying or dropping a table leaves a snapshot. That needs Cassandra 5.0 and the permission
+// ALTER. Without them, `doctor` reports the snapshots; see [Found.Snapshots].
+func allowSnapshots(ctx context.Context, on *gocql.Session, keyspace, table string, allow bool) {
+	_ = on.Query(fmt.Sprintf("ALTER TABLE %s.%s WITH allow_auto_snapshot = %t", keyspace, table, allow)).WithContext(ctx).Exec()
 }

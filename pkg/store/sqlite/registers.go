@@ -98,6 +98,9 @@ func (r registers) DropUser(ctx context.Context, c likes.Counter, user likes.Use
 	})
 }
 
+// DropHidden has nothing to do, because a deletion hides no later row here.
+func (registers) DropHidden(context.Context, likes.Edge) (bool, error) { return false, nil }
+
 func (r registers) Scan(ctx context.Context, cursor []byte, limit int) (rs []store.SlotEdge, next []byte, err error) {
 	var after likes.Edge
 	if cursor != nil {

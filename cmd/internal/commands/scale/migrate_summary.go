@@ -143,7 +143,7 @@ func cleanUp(closed, kept migrate.Side) string {
 	case len(removed) > 0:
 		return "Removed regions: " + strings.Join(removed, ", ") + ". Stop their MirrorMakers and delete their data, which erasures no longer reach."
 	case closed.Needs().Registers && !kept.Needs().Registers:
-		return "With auto_snapshot on, Cassandra keeps a copy, which erasures do not reach, until you run `nodetool clearsnapshot`."
+		return "Before Cassandra 5.0, or without the permission ALTER, a snapshot may stay, which erasures do not reach, until you run `nodetool clearsnapshot`."
 	default:
 		return ""
 	}
