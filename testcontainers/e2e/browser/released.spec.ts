@@ -7,8 +7,8 @@ import { root, site, test } from "./server";
 
 test.skip(!process.env.LIKECTL_TEST_LONG, "runs in the nightly shard browsers");
 
-const lastRelease = "73db2665";
-const scriptInLastRelease = "pkg/internal/widget/web/main.js";
+const lastRelease = "ac951e74";
+const scriptInLastRelease = "pkg/api/widget/web/main.js";
 const post = { type: "post", id: "1" };
 
 test("the last release's script and npm package work with this server", async ({ page, serve }, info) => {

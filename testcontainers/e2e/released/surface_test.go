@@ -18,7 +18,7 @@ import (
 )
 
 // removed lists what is gone on purpose. The changelog has a step for each.
-var removed = []string{"config filter.users", "config lists.latest_likers", "config redis.key_per_item"}
+var removed []string
 
 // TestTheReleasedSurfaceIsStillThere checks commands, flags, configuration keys, routes and metrics.
 func TestTheReleasedSurfaceIsStillThere(t *testing.T) {

@@ -12,19 +12,10 @@ import (
 	"likectl/testcontainers/support/longtest"
 )
 
-const lastRelease = "73db2665"
+const lastRelease = "ac951e74"
 
 // LastRelease returns the binary that LIKECTL_TEST_RELEASE names, or builds the last release from the repository's history.
-// It runs with redis.key_per_item, as the changelog asks for an upgrade.
 func LastRelease(t *testing.T) string {
-	t.Helper()
-	script := fmt.Sprintf("#!/bin/sh\nLIKECTL_REDIS_KEY_PER_ITEM=true exec '%s' \"$@\"\n", releaseBinary(t))
-	path := filepath.Join(t.TempDir(), "likectl")
-	require.NoError(t, os.WriteFile(path, []byte(script), 0o700)) //nolint:gosec // it must be executable
-	return path
-}
-
-func releaseBinary(t *testing.T) string {
 	t.Helper()
 	if bin := os.Getenv("LIKECTL_TEST_RELEASE"); bin != "" {
 		return bin
