@@ -2,10 +2,9 @@ package config
 
 import (
 	"net/netip"
-	"strings"
 
 	"likectl/pkg/access/ratelimit"
-	"likectl/pkg/likes"
+	"likectl/pkg/config/defaults"
 )
 
 // bucket holds the rate limits for one kind of request, such as "like" or "view".
@@ -62,21 +61,5 @@ func limits(list []Limit) []ratelimit.Limit {
 	return out
 }
 
-// Proxies parses trusted_proxies as networks. For a bad entry, it returns an ErrInvalid error that names the entry.
-func (l *Limits) Proxies() ([]netip.Prefix, error) {
-	proxies := make([]netip.Prefix, 0, len(l.TrustedProxies))
-	for i, text := range l.TrustedProxies {
-		if !strings.Contains(text, "/") {
-			if addr, err := netip.ParseAddr(text); err == nil && addr.Zone() == "" {
-				proxies = append(proxies, netip.PrefixFrom(addr, addr.BitLen()))
-				continue
-			}
-		}
-		p, err := netip.ParsePrefix(text)
-		if err != nil || p.Bits() == 0 {
-			return nil, likes.Errorf(likes.ErrInvalid, "limits.trusted_proxies[%d]: %q: want an address or a network, such as 10.0.0.0/8", i, text)
-		}
-		proxies = append(proxies, p.Masked())
-	}
-	return proxies, nil
-}
+// Proxies parses trusted_proxies as networks.
+func (l *Limits) Proxies() ([]netip.Prefix, error) { return defaults.ParseProxies(l.TrustedProxies) }

@@ -2,11 +2,14 @@
 package defaults
 
 import (
+	"net/netip"
+	"strings"
 	"time"
 
 	"likectl/pkg/access/ratelimit"
 	"likectl/pkg/access/visibility"
 	"likectl/pkg/base/batch"
+	"likectl/pkg/likes"
 	"likectl/pkg/serving/writepath"
 )
 
@@ -32,6 +35,25 @@ func ItemTypes() map[string]int { return map[string]int{"post": 1, "reel": 2, "c
 // peer with such an address is not on the internet, and is usually a proxy.
 func TrustedProxies() []string {
 	return []string{"127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "169.254.0.0/16", "::1/128", "fc00::/7"}
+}
+
+// ParseProxies parses limits.trusted_proxies as networks. For a bad entry, it returns an ErrInvalid error that names the entry.
+func ParseProxies(entries []string) ([]netip.Prefix, error) {
+	proxies := make([]netip.Prefix, 0, len(entries))
+	for i, text := range entries {
+		if !strings.Contains(text, "/") {
+			if addr, err := netip.ParseAddr(text); err == nil && addr.Zone() == "" {
+				proxies = append(proxies, netip.PrefixFrom(addr, addr.BitLen()))
+				continue
+			}
+		}
+		p, err := netip.ParsePrefix(text)
+		if err != nil || p.Bits() == 0 {
+			return nil, likes.Errorf(likes.ErrInvalid, "limits.trusted_proxies[%d]: %q: want an address or a network, such as 10.0.0.0/8", i, text)
+		}
+		proxies = append(proxies, p.Masked())
+	}
+	return proxies, nil
 }
 
 // Writes returns the settings for batching writes.

@@ -21,8 +21,8 @@ import (
 // Database comes from [likectl/pkg/likectl/likepgx.Pool] or [likectl/pkg/likectl/likesqlite.Folder].
 type Database backend.Opener
 
-// Options configure a service. The zero value works for a new database. [Open] fails if they leave out a setting that
-// the database has recorded. An empty list or map that is not nil turns such a setting off.
+// Options configure a service. The zero value works for a new database. An option that is left out keeps the value
+// that the database has recorded. An empty list or map that is not nil turns such a setting off.
 type Options struct {
 	// ItemTypes gives each type its stored number. The default is post 1, reel 2 and comment 3. Never renumber.
 	ItemTypes map[string]int

@@ -1,6 +1,7 @@
 package inprocess
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,25 +9,45 @@ import (
 
 	"likectl/pkg/config/defaults"
 	"likectl/pkg/likes"
+	"likectl/pkg/serving/writerules"
 	"likectl/pkg/store/sqlstore/profile"
 	"likectl/pkg/store/sqlstore/tables"
 )
 
-// requireRecorded fails if the options lack a setting that the database has recorded.
-func requireRecorded(o Options, p profile.Profile) error {
-	if keys := serverOnly(p); len(keys) > 0 {
-		return likes.Errorf(likes.ErrInvalid, "the database is served with %s, which only the likectl binary applies; nothing was changed; "+
-			"to do without, start `likectl serve` once with the default values", strings.Join(keys, ", "))
-	}
-	if lines := missingOptions(o, p); len(lines) > 0 {
-		return likes.Errorf(likes.ErrInvalid, "the database has settings that the options lack; nothing was changed. "+
-			"To turn one off, give it an empty list or map, or start `likectl serve` once with its key set to false. Otherwise add:\n\t%s,",
-			strings.Join(lines, ",\n\t"))
-	}
-	return nil
-}
-
 const trustedProxiesKey = "limits.trusted_proxies"
+
+// inherit gives the options the recorded settings that they lack. It fails for a setting that has no option.
+func inherit(o Options, p profile.Profile) (Options, error) {
+	if keys := serverOnly(p); len(keys) > 0 {
+		return o, likes.Errorf(likes.ErrInvalid, "the database is served with %s, which only the likectl binary applies; nothing was changed; "+
+			"to do without, start `likectl serve` once with the lines that `likectl doctor` prints", strings.Join(keys, ", "))
+	}
+
+	if o.Counters == nil {
+		o.Counters = map[string]Counter{}
+		for name, c := range p.Counters {
+			o.Counters[name] = Counter(c)
+		}
+	}
+	if o.RefuseOwn == nil {
+		o.RefuseOwn = namesAmong(o.Counters, p.Policy.RefuseOwn)
+	}
+	o.Registered = o.Registered || p.Policy.Registered
+
+	if f := p.Features; f != nil {
+		if o.ItemTypes == nil {
+			o.ItemTypes = f.ItemTypes
+		}
+		o.Changes = o.Changes || f.Changes
+		o.Top = o.Top || f.Top
+	}
+
+	var err error
+	if proxies, ok := p.Guards[trustedProxiesKey].([]any); ok && o.TrustedProxies == nil {
+		o.TrustedProxies, err = defaults.ParseProxies(tables.Map(proxies, func(text any) string { return fmt.Sprint(text) }))
+	}
+	return o, err
+}
 
 // serverOnly returns the keys of the recorded settings that have no option.
 func serverOnly(p profile.Profile) []string {
@@ -37,35 +58,33 @@ func serverOnly(p profile.Profile) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return key == trustedProxiesKey })
 }
 
-// missingOptions returns the recorded settings that the options lack, as fields of a Go literal.
-func missingOptions(o Options, p profile.Profile) (lines []string) {
-	require := func(missing bool, option string, value any) {
-		if missing {
-			lines = append(lines, fmt.Sprintf("%s: %#v", option, value))
+// namesAmong returns the names of those counters that are built in or configured.
+func namesAmong(configured map[string]Counter, counters []likes.Counter) (found []string) {
+	names := likes.CounterNames{}
+	for name, c := range configured {
+		names[profile.Counter(c).Stored()] = name
+	}
+	for _, c := range counters {
+		if !c.IsConfigured() || names[c] != "" {
+			found = append(found, names.Name(c))
 		}
 	}
+	return found
+}
 
-	counters := map[string]Counter{}
-	names := likes.CounterNames{}
-	for name, c := range p.Counters {
-		counters[name] = Counter(c)
-		names[c.Stored()] = name
+// checkVotes fails if users have several votes in a new group. A program cannot tell whether its other instances have that
+// group too, and so leaves the removal to a server.
+func (w *wiring) checkVotes(ctx context.Context, earlier profile.Counters) error {
+	groups := writerules.NewGroups(w.profile.Counters.Groups())
+	if maps.EqualFunc(groups, writerules.NewGroups(earlier.Groups()), slices.Equal) {
+		return nil
 	}
-	require(o.Counters == nil && len(counters) > 0, "Counters", counters)
 
-	isLeftOut := func(c likes.Counter) bool { return c.IsConfigured() && names[c] == "" }
-	refuseOwn := slices.DeleteFunc(slices.Clone(p.Policy.RefuseOwn), isLeftOut)
-	require(o.RefuseOwn == nil && len(refuseOwn) > 0, "RefuseOwn", tables.Map(refuseOwn, names.Name))
-	require(p.Policy.Registered && !o.Registered, "Registered", true)
-
-	if f := p.Features; f != nil {
-		hasTypes := len(f.ItemTypes) > 0 && !maps.Equal(f.ItemTypes, defaults.ItemTypes())
-		require(hasTypes && o.ItemTypes == nil, "ItemTypes", f.ItemTypes)
-		require(f.Changes && !o.Changes, "Changes", true)
-		require(f.Top && !o.Top, "Top", true)
+	conflicts := writerules.Conflicts{Writer: &writerules.Writer{Groups: groups, Edges: w.Store}, Walker: w.Store}
+	extra, err := conflicts.Resolve(ctx, nil, true, func(context.Context, int) error { return nil })
+	if err != nil || extra == 0 {
+		return err
 	}
-	if proxies, ok := p.Guards[trustedProxiesKey]; ok && o.TrustedProxies == nil {
-		lines = append(lines, fmt.Sprintf("TrustedProxies: []netip.Prefix{ /* %v */ }", proxies))
-	}
-	return lines
+	return likes.Errorf(likes.ErrInvalid, "a new group has %d votes beside a later one of the same user; nothing was changed; "+
+		"to remove them, start `likectl serve` once with these counters, and run `likectl reconcile --all`", extra)
 }

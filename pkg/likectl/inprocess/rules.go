@@ -29,17 +29,21 @@ func (w *wiring) loadRules(ctx context.Context) error {
 	case w.profile.Tier == 0 && used:
 		return likes.Errorf(likes.ErrInvalid, "the database has data, but no record of its tier and rules; start `likectl serve` on it once")
 	}
-	if err := requireRecorded(w.options, w.profile); err != nil {
+	if w.options, err = inherit(w.options, w.profile); err != nil {
 		return err
 	}
 
+	earlier := w.profile.Counters
 	var mistakes []error
 	w.applyOptions(func(ok bool, key, want string) {
 		if !ok {
 			mistakes = append(mistakes, likes.Errorf(likes.ErrInvalid, "option %s: %s", key, want))
 		}
 	})
-	return errors.Join(mistakes...)
+	if len(mistakes) > 0 {
+		return errors.Join(mistakes...)
+	}
+	return w.checkVotes(ctx, earlier)
 }
 
 func (w *wiring) applyOptions(check func(ok bool, key, want string)) {

@@ -142,7 +142,7 @@ func TestAProgramThatMissedAMigrationStops(t *testing.T) {
 	require.NoError(t, errOf(open(t, likepgx.Pool(pool, "likectl", secret), inprocess.Options{}).Like(ctx, "ann", post)))
 }
 
-func TestOptionsMustStateTheRecordedRules(t *testing.T) {
+func TestOptionsInheritTheRecordedRules(t *testing.T) {
 	ctx, data := t.Context(), t.TempDir()
 	db := likesqlite.Folder(data)
 	s := open(t, db, inprocess.Options{RefuseOwn: []string{"likes"}, PrivateLikers: []string{"likes"}})
@@ -150,12 +150,8 @@ func TestOptionsMustStateTheRecordedRules(t *testing.T) {
 	require.ErrorContains(t, errOf(s.Like(ctx, "ann", post)), "own items")
 	require.NoError(t, s.Close(ctx))
 
-	err := errOf(inprocess.Open(ctx, db, inprocess.Options{}))
-	require.ErrorIs(t, err, likectl.ErrInvalid)
-	require.ErrorContains(t, err, "\tRefuseOwn: []string{\"likes\"},")
-
-	// A closed list of likers needs no option to stay closed.
-	s = open(t, db, inprocess.Options{RefuseOwn: []string{"likes"}})
+	s = open(t, db, inprocess.Options{})
+	require.ErrorContains(t, errOf(s.Like(ctx, "ann", post)), "own items")
 	r, url := require.New(t), mount(t, s)
 	_, token := fetch(r, http.MethodGet, url+"/token?user=bob", "", "")
 	_, likers := fetch(r, http.MethodGet, url+"/v1/likers?item_type=post&item_id=7", token, "")
@@ -170,4 +166,37 @@ func TestOptionsMustStateTheRecordedRules(t *testing.T) {
 	env := []string{"LIKECTL_ABUSE_VELOCITY_ITEM=[{limit: 1, window: 1h}]"}
 	require.NoError(t, tiertest.StartServer(t, tiertest.Build(t), env, "--data", data).Stop())
 	require.ErrorContains(t, errOf(inprocess.Open(ctx, db, inprocess.Options{})), "abuse.velocity.item")
+}
+
+func TestAProgramInheritsCountersAndProxies(t *testing.T) {
+	ctx, data := t.Context(), t.TempDir()
+	db := likesqlite.Folder(data)
+	require.NoError(t, open(t, db, options).Close(ctx))
+	env := []string{"LIKECTL_LIMITS_TRUSTED_PROXIES=192.0.2.1"}
+	require.NoError(t, tiertest.StartServer(t, tiertest.Build(t), env, "--data", data).Stop())
+
+	s := suite{Assertions: require.New(t), c: open(t, db, inprocess.Options{}).Client, item: post}
+	s.count(s.c.React(ctx, "ann", post, "upvote"))
+	s.count(s.c.React(ctx, "ann", post, "downvote"))
+	s.EqualValues(-1, s.seenBy(ctx, "").Counts["vote"])
+}
+
+func TestAProgramRefusesAGroupInWhichUsersHaveSeveralVotes(t *testing.T) {
+	ctx, data := t.Context(), t.TempDir()
+	db := likesqlite.Folder(data)
+	apart := open(t, db, inprocess.Options{Counters: map[string]inprocess.Counter{"up": {ID: 10}, "down": {ID: 11}}})
+	require.NoError(t, errOf(apart.React(ctx, "ann", post, "up")))
+	require.NoError(t, errOf(apart.React(ctx, "ann", post, "down")))
+	require.NoError(t, apart.Close(ctx))
+
+	grouped := inprocess.Options{Counters: map[string]inprocess.Counter{"up": {ID: 10, Group: "vote"}, "down": {ID: 11, Group: "vote"}}}
+	require.ErrorContains(t, errOf(inprocess.Open(ctx, db, grouped)), "`likectl serve` once with these counters, and run `likectl reconcile --all`")
+
+	bin := tiertest.Build(t)
+	env := []string{"LIKECTL_COUNTERS={up: {id: 10, kind: set, group: vote}, down: {id: 11, kind: set, group: vote}}"}
+	require.NoError(t, tiertest.StartServer(t, bin, env, "--data", data).Stop())
+	tiertest.Likectl(t, bin, nil, "reconcile", "--all", "--data", data)
+
+	s := suite{Assertions: require.New(t), c: open(t, db, grouped).Client, item: post}
+	s.Equal(map[string]bool{"down": true}, s.seenBy(ctx, "ann").Mine)
 }

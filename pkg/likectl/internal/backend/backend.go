@@ -26,6 +26,7 @@ type Store interface {
 	store.Users
 	store.CatalogWriter
 	store.Eraser
+	store.Walker
 	changes.Database
 	ids.Store
 	itemmerge.Recorder
