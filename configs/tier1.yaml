@@ -39,10 +39,10 @@ metrics:
 ids:
   users: integer
   items: integer
-  # Treat composed and decomposed Unicode spellings of a text id as one id.
-  nfc: false
-  # Treat a UUID in upper and in lower case as one id.
-  lowercase_uuids: false
+  # A new store treats composed and decomposed Unicode spellings of a text id as one id,
+  # and a UUID in upper and in lower case. To keep them apart:
+  # nfc: false
+  # lowercase_uuids: false
 
 # Counters besides likes, saves, views and shares; see docs/data.md. A set counts each
 # user once, a tally each event. Ids are 5 to 63. Never renumber.

@@ -14,8 +14,8 @@ type IDs struct {
 	Users string `mapstructure:"users" is:"schema" doc:"integer or text; fixed once the store has data"`
 	Items string `mapstructure:"items" is:"schema" doc:"integer or text; fixed once the store has data"`
 
-	NFC            bool `mapstructure:"nfc" is:"schema" doc:"treat composed and decomposed Unicode spellings of a text id as one id"`
-	LowercaseUUIDs bool `mapstructure:"lowercase_uuids" is:"schema" doc:"treat a UUID in upper and in lower case as one id"`
+	NFC            bool `mapstructure:"nfc" is:"schema" doc:"treat composed and decomposed Unicode spellings of a text id as one id; a new store does, unless you write false"`
+	LowercaseUUIDs bool `mapstructure:"lowercase_uuids" is:"schema" doc:"treat a UUID in upper and in lower case as one id; a new store does, unless you write false"`
 }
 
 // Text returns which ids are text, and how those are normalized.

@@ -27,6 +27,7 @@ func (s *Server) settleRules(ctx context.Context) {
 	}
 	if s.cfg.Has(config.RoleAPI) {
 		s.opened.Go(ctx, "recorded rules", s.restoreRules)
+		s.opened.Go(ctx, "votes", s.checkVotes)
 	}
 }
 
@@ -39,6 +40,28 @@ func (s *Server) restoreRules(ctx context.Context) {
 		Every:   restoreEvery,
 	}
 	job.Run(ctx, func(ctx context.Context) error { return s.assembly().RestoreRules(ctx) })
+}
+
+// checkVotes removes the extra votes in a new group.
+func (s *Server) checkVotes(ctx context.Context) {
+	job := lifecycle.Job{
+		Name:    "votes",
+		Warning: "could not check a new group for users with several votes; requests are not affected",
+		Log:     s.log,
+		Every:   restoreEvery,
+	}
+
+	// After an outage, the other servers seem gone until their next heartbeat. So they must agree twice in a row.
+	neededBefore := false
+	job.Run(ctx, func(ctx context.Context) error {
+		needed, err := s.assembly().NeedsVoteCheck(ctx)
+		confirmed := needed && neededBefore
+		neededBefore = needed
+		if err != nil || !confirmed {
+			return err
+		}
+		return s.assembly().CheckVotes(ctx)
+	})
 }
 
 func (s *Server) recordRules(ctx context.Context) {

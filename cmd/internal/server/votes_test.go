@@ -4,8 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,6 +18,9 @@ import (
 	"likectl/pkg/jobs/backup"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/datadir"
+	"likectl/pkg/store/postgres"
+	containers "likectl/testcontainers"
 )
 
 // tornRegisters read one counter before a change and the others after it.
@@ -66,4 +73,37 @@ func TestABackupOfTier4KeepsOneVoteOfASwitch(t *testing.T) {
 	for item, want := range map[string]string{"both": `{"up":0,"down":1}`, "neither": `{"up":1,"down":0}`} {
 		require.Contains(t, restored.call("GET", "/v1/count?item_type=post&counter_types=up,down&item_id="+item, ""), want)
 	}
+}
+
+func TestANewGroupKeepsEachUsersLatestVote(t *testing.T) {
+	t.Parallel()
+	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	data := t.TempDir()
+	serve := func(running *testing.T, group string) caller {
+		counters := map[string]any{
+			"up": map[string]any{"id": 10, "kind": "set", "group": group}, "down": map[string]any{"id": 11, "kind": "set", "group": group},
+		}
+		settings := map[string]any{"postgres.dsn": dsn, "data": filepath.Join(data, group), "counters": counters}
+		return caller{t, serveText(running, "1", settings)[0], "ann"}
+	}
+	counts := func(c caller) string {
+		return c.call("GET", "/v1/count?item_type=post&counter_types=up,down&item_id=a", "")
+	}
+
+	var grouped caller
+	t.Run("beside a server without the group", func(running *testing.T) {
+		old := serve(running, "")
+		old.write("POST", "/v1/like", post("a", `"counter":"up"`))
+		old.write("POST", "/v1/like", post("a", `"counter":"down"`))
+		old.as("bob").write("POST", "/v1/like", post("a", `"counter":"up"`))
+
+		require.NoError(running, os.Mkdir(filepath.Join(data, "vote"), 0o700))
+		require.NoError(running, os.Link(datadir.SecretIn(data), datadir.SecretIn(filepath.Join(data, "vote"))))
+		grouped = serve(t, "vote")
+		time.Sleep(3 * restoreEvery)
+		require.Contains(running, counts(grouped), `{"up":2,"down":1}`, "a canary removes nothing")
+	})
+
+	repaired := func() bool { return strings.Contains(counts(grouped), `{"up":1,"down":1}`) }
+	require.Eventually(t, repaired, 2*time.Minute, 100*time.Millisecond)
 }

@@ -95,6 +95,9 @@ func (a *Assembly) RestoreRules(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := a.noteGroups(ctx, a.Config); err != nil {
+		return err
+	}
 	if err := stored.Replace(ctx, db, func(p *stored.Profile) { p.SetRules(rules) }); err != nil {
 		return err
 	}

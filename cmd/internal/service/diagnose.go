@@ -18,6 +18,8 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	served, rules := DiagnoseRules(ctx, cfg)
 	checked := cfg
 	checked.Items.Types = served.Items.Types
+	checked.IDs = served.IDs
+	checked.Abuse = served.Abuse
 	report := doctor.Run(ctx, checked, instances)
 
 	report.Findings = append(report.Findings, rules...)
@@ -87,6 +89,10 @@ func DiagnoseRules(ctx context.Context, own config.Config) (served config.Config
 }
 
 func (e *InheritedError) findings(own config.Config) []doctor.Finding {
+	if !e.Notable() {
+		return nil
+	}
+
 	all := []doctor.Finding{{
 		Check: "inherited rules", State: doctor.Warn, Found: e.Error(), Means: "they keep their recorded values",
 		Do: "to state them, put these lines into your file, in place of its own for these keys:\n\n" + e.Config.Lines(e.Keys),

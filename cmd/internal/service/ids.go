@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/serving/spool"
+	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier2"
 )
 
@@ -87,4 +88,27 @@ func Key[T ~int64](ctx context.Context, codec ids.Codec, kind ids.Kind, mode ids
 		return 0, usageerr.Mark(err)
 	}
 	return T(keys[0]), nil
+}
+
+// withNormalForm gives a store that is about to get its first text ids the normal form, which a configuration then
+// inherits. A region takes that of the home region.
+func (a *Assembly) withNormalForm(ctx context.Context, recorded ids.Text) (ids.Text, error) {
+	isFirstUse := a.Config.IDs.Text().Any() && !recorded.Any()
+	if !isFirstUse || a.rulesGuessed || a.options.Restore {
+		return recorded, nil
+	}
+
+	if a.Config.Region != a.Config.Home() {
+		home := peekRecorded(ctx, a.Config.In(a.Config.Regions[0])).IDs
+		if home.Any() {
+			return ids.Text{NFC: home.NFC, LowercaseUUIDs: home.LowercaseUUIDs}, nil
+		}
+	}
+
+	// The first releases stored text ids without recording that.
+	names, err := a.Stores.SpreadRows().Scan(ctx, tables.TextIDs, nil, 1)
+	if err != nil || len(names) > 0 {
+		return recorded, err
+	}
+	return ids.Text{NFC: true, LowercaseUUIDs: true}, nil
 }

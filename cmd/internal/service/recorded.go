@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"likectl/migrate"
@@ -33,6 +34,11 @@ type InheritedError struct {
 
 func (e *InheritedError) Error() string {
 	return "the store has settings that the configuration lacks: " + strings.Join(e.Keys, ", ")
+}
+
+// Notable reports whether more is inherited than the normal form of text ids, which every new store has.
+func (e *InheritedError) Notable() bool {
+	return slices.ContainsFunc(e.Keys, func(key string) bool { return key != "ids.nfc" && key != "ids.lowercase_uuids" })
 }
 
 // ruleSource says where a tier's rules have come from.
@@ -146,6 +152,9 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 func (a *Assembly) followRules(ctx context.Context) error {
 	a.rulesGuessed = !a.Stores.Answered()
 	rec, err := a.lastRecorded(ctx)
+	if err == nil {
+		rec.IDs, err = a.withNormalForm(ctx, rec.IDs)
+	}
 	switch {
 	case err != nil:
 	case a.options.Restore:
@@ -262,6 +271,9 @@ func (a *Assembly) RecordServer(ctx context.Context) error {
 		return a.Databases.RecordProfile(ctx)
 	}
 	defer a.local.setsRules.Store(true)
+	if err := a.noteGroups(ctx, a.Base); err != nil {
+		return err
+	}
 	earlier, err := a.Databases.ReplaceRules(ctx, a.Base.Rules())
 	if err == nil && !a.onSQLite() {
 		err = a.Databases.Tables()[0].SetNote(ctx, rulesWriterNote, digestOf(a.Base.Rules()))
