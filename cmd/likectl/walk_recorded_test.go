@@ -14,19 +14,19 @@ import (
 
 func init() { addSteps((*walk).importWithOlderFile, (*walk).restoreItem) }
 
-// checkRecorded requires that every region's store has exactly the rules of walkConfig.
+// checkRecorded requires that every region's store has exactly the rules of walkConfig, and those of a canary.
 func (w *walk) checkRecorded() {
 	if w.external {
 		return
 	}
 	w.eachDatabase("ro", func(db *sql.DB) {
-		notes := fmt.Sprintf("%s", w.query(db, "SELECT text FROM likectl_notes WHERE name IN ('policy', 'profile', 'features')"))
-		for _, rule := range []string{
+		notes := fmt.Sprintf("%s", w.query(db, "SELECT text FROM likectl_notes WHERE name IN ('policy', 'profile', 'features', 'guards')"))
+		for _, rule := range append([]string{
 			`{"owner_likers":[139],"refuse_own":[1],"visibility_cache":20000000}`,
 			`"changes":true,"top":true`,
 			`"up":{"id":10,"kind":"set","group":"vote","weight":1}`, `"down":{"id":11,"kind":"set","group":"vote","weight":-1}`,
 			`"likes":{"id":1,"kind":"set","weight":1,"score":"loved"}`, `"saves":{"id":4,"kind":"set","weight":3,"score":"loved"}`,
-		} {
+		}, w.canaryRules...) {
 			require.Contains(w.t, notes, rule)
 		}
 	})

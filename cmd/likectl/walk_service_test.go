@@ -58,6 +58,9 @@ type service struct {
 	server     *exec.Cmd // nil: stopped
 	// longHistories gives every user a long history, which matters only on Postgres.
 	longHistories bool
+	// secret and secondSecret are empty until a rotation. withoutFile leaves out the flag -c.
+	secret, secondSecret string
+	withoutFile          bool
 }
 
 func newService(t *testing.T, tier int) *service {
@@ -73,12 +76,17 @@ func (s *service) writeFile(name, text string) { fleet.WriteFile(s.t, s.dir, nam
 
 // program is likectl in the service's folder. TestMain has put it on the PATH.
 func (s *service) program(env ...string) fleet.Program {
+	env = append(env, "LIKECTL_SECRET="+s.secret, "LIKECTL_AUTH_SECOND_SECRET="+s.secondSecret)
 	return fleet.Program{Bin: "likectl", Dir: s.dir, Env: env}
 }
 
 func (s *service) command(args ...string) *exec.Cmd {
 	s.t.Log("tier", s.tier, args)
 	likectl := s.program(fmt.Sprint("LIKECTL_TIER=", s.tier), "LIKECTL_DATA="+s.data)
+	if s.withoutFile {
+		likectl.Env = append(likectl.Env, "LIKECTL_LOG_FORMAT=json", "LIKECTL_LIMITS_ENABLED=false", "LIKECTL_REDIS_TIMEOUT=5s")
+		return likectl.Command(s.t.Context(), args...)
+	}
 	return likectl.Command(s.t.Context(), append(args, "-c", "walk.yaml")...)
 }
 

@@ -113,6 +113,7 @@ type walk struct {
 	// users and items are in use. The former ones are erased, merged or private.
 	users, formerUsers, items, formerItems []string
 	imported, locked, regulars             []string
+	canaryRules                            []string // as the store records them
 	names, slotMoves                       int
 }
 

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"encoding/hex"
 	"log/slog"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"likectl/cmd/internal/service"
 	"likectl/pkg/access/auth"
 	"likectl/pkg/config"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
 )
@@ -90,4 +93,36 @@ func TestTheSecretRotatesWhateverInstanceRestarts(t *testing.T) {
 	require.NoError(t, start(fresh, ""))
 	require.ErrorIs(t, erase(old), postgres.ErrOtherSecret)
 	require.ErrorIs(t, start(old, ""), postgres.ErrOtherSecret)
+}
+
+func TestARotationLeavesNoSecretThatARestoreWouldUse(t *testing.T) {
+	for _, dsn := range []string{"", containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)} {
+		data := t.TempDir()
+		start := func(secret, second string) {
+			t.Setenv("LIKECTL_SECRET", secret)
+			cfg, err := config.Load("", map[string]any{
+				"postgres.dsn": dsn, "data": data, "auth.second_secret": second, "listen": "127.0.0.1:0", "admin_listen": "127.0.0.1:0",
+			})
+			require.NoError(t, err)
+			s, err := Open(t.Context(), cfg, slog.New(slog.DiscardHandler), false)
+			require.NoError(t, err)
+			require.NoError(t, s.Close(t.Context()))
+		}
+
+		start("", "")
+		file, err := os.ReadFile(datadir.SecretIn(data))
+		require.NoError(t, err)
+		old, fresh := hex.EncodeToString(file), strings.Repeat("02", auth.SecretSize)
+		start("", fresh)
+		start(fresh, old)
+		start("", fresh) // the first step again
+		start(fresh, old)
+		require.FileExists(t, datadir.SecretIn(data))
+
+		start(fresh, "")
+		require.NoFileExists(t, datadir.SecretIn(data))
+		retired, err := os.ReadFile(datadir.SecretIn(data) + ".retired")
+		require.NoError(t, err)
+		require.Equal(t, file, retired)
+	}
 }

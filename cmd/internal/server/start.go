@@ -27,7 +27,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 		cfg = cfg.In(cfg.Regions[0])
 	}
 	if !adopt && cfg.Postgres.DSN == "" {
-		if err := datadir.CheckSecret(cfg.Data); err != nil {
+		if err := datadir.CheckSecret(cfg.Data, cfg.Auth.Second()); err != nil {
 			return nil, err
 		}
 	}
@@ -47,6 +47,9 @@ func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt 
 	inherited, ok := errors.AsType[*service.InheritedError](err)
 	if !ok {
 		return s, err
+	}
+	if !inherited.Notable() {
+		return openServer(ctx, inherited.Config, log, adopt)
 	}
 
 	log.Info("the store has recorded settings that the configuration does not undo, so they keep their values; `likectl doctor` shows them", "keys", inherited.Keys)

@@ -77,7 +77,7 @@ func FolderRefusal(cfg config.Config) error {
 	if cfg.Postgres.DSN != "" {
 		return nil
 	}
-	return cmp.Or(RefuseLeftover(cfg), checkNewStore(cfg, Options{Serve: true}), datadir.CheckSecret(cfg.Data))
+	return cmp.Or(RefuseLeftover(cfg), checkNewStore(cfg, Options{Serve: true}), datadir.CheckSecret(cfg.Data, cfg.Auth.Second()))
 }
 
 // refuseLeftover fails if a configuration falls back to SQLite in a folder that has gone on to serve Postgres.

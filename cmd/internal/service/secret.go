@@ -16,12 +16,11 @@ import (
 // secret, unless that is auth.second_secret. If adopt is true, it registers this secret for all instances instead.
 // If the database is down, the comparison is made once the database responds.
 func (a *Assembly) LoadSecret(ctx context.Context, adopt bool) error {
-	if datadir.SecretOverridden(a.Config.Data) && a.Config.Auth.Second() == nil {
-		a.log.Warn("LIKECTL_SECRET differs from the secret in the data folder, whose tokens and receipts are no longer accepted", "file", datadir.SecretIn(a.Config.Data))
+	if a.onSQLite() { // an embedded store has already loaded its secret
+		a.retireSecret()
+		return nil
 	}
-	if a.onSQLite() {
-		return nil // an embedded store has already loaded its secret
-	}
+
 	_, err := datadir.LoadSecret(a.Config.Data)
 	missing := errors.Is(err, fs.ErrNotExist)
 	if missing && a.Config.Auth.Second() != nil {
@@ -46,11 +45,26 @@ func (a *Assembly) LoadSecret(ctx context.Context, adopt bool) error {
 	}
 	return a.Tier.WhenAnswered(ctx, func(ctx context.Context) error {
 		register := func() error { return a.shared.RegisterSecrets(ctx, datadir.Fingerprint(a.Secret), second, adopt) }
-		return a.checkSecret(ctx, register, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
+		err := a.checkSecret(ctx, register, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
 			"copy the file from a running instance; to rotate the secret, set auth.second_secret to theirs; "+
 			"or, to invalidate all tokens, start this one with --adopt-secret and give the others a copy; "+
 			"if the data folder does not outlast a restart, first set LIKECTL_SECRET to the output of `openssl rand -hex 32`")
+		if err == nil {
+			a.retireSecret()
+		}
+		return err
 	})
+}
+
+// retireSecret puts the data folder's secret aside once LIKECTL_SECRET has replaced it, and a rotation has ended.
+func (a *Assembly) retireSecret() {
+	const replaced = "LIKECTL_SECRET differs from the secret in the data folder, whose tokens are no longer accepted; "
+	retired, err := datadir.RetireSecret(a.Config.Data, a.Secret, a.Config.Auth.Second())
+	if err != nil {
+		a.log.Warn(replaced+"remove that file, or a start without the variable may accept them again", "error", err)
+	} else if retired != "" {
+		a.log.Warn(replaced+"the file was renamed, and is needed only to verify earlier receipts", "file", retired)
+	}
 }
 
 func (a *Assembly) checkSecret(ctx context.Context, claim func() error, advice string) error {

@@ -16,7 +16,7 @@ import (
 // updates the schema. Only one process at a time can open a folder.
 func Folder(path string) inprocess.Database {
 	return func(ctx context.Context, opened *lifecycle.Stack, log *slog.Logger) (b backend.Backend, err error) {
-		if err := datadir.CheckSecret(path); err != nil {
+		if err := datadir.CheckSecret(path, nil); err != nil {
 			return b, err
 		}
 		if err := sqlite.CheckFolder(ctx, path); err != nil {

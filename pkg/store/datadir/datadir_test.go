@@ -2,6 +2,8 @@ package datadir_test
 
 import (
 	"bufio"
+	"bytes"
+	"encoding/base64"
 	"encoding/hex"
 	"fmt"
 	"io/fs"
@@ -170,6 +172,17 @@ func TestRacingProcessesGetOneSecret(t *testing.T) {
 		stored, err := datadir.Secret(path)
 		require.NoError(t, err)
 		require.Equal(t, want, hex.EncodeToString(stored))
+	}
+}
+
+func TestASecretsFileMayHoldText(t *testing.T) {
+	secret := bytes.Repeat([]byte{0xfb}, datadir.SecretSize)
+	for _, text := range []string{hex.EncodeToString(secret) + "\n", base64.StdEncoding.EncodeToString(secret) + "\r\n"} {
+		dir := t.TempDir()
+		require.NoError(t, os.WriteFile(datadir.SecretIn(dir), []byte(text), 0o600))
+		read, err := datadir.Secret(dir)
+		require.NoError(t, err)
+		require.Equal(t, secret, read)
 	}
 }
 

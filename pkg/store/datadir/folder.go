@@ -64,8 +64,10 @@ func (s Served) Record(folder string) error {
 }
 
 // CheckSecret fails if a folder was served with LIKECTL_SECRET, and this process would fall back to another secret.
-func CheckSecret(folder string) error {
-	if secretInEnvironment(folder) {
+// During a rotation, that may be its second one, which is otherwise nil.
+func CheckSecret(folder string, second []byte) error {
+	last, _ := LastServed(folder) // the check below reports a damaged record
+	if secretInEnvironment(folder) || second != nil && Fingerprint(second) == last.Secret {
 		return nil
 	}
 	return RequireSameSecret(folder)

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"likectl/pkg/access/auth"
@@ -73,11 +74,16 @@ func SecretSource(path string) string {
 	return SecretIn(path)
 }
 
-// SecretOverridden reports whether the folder has a secret that differs from the one in the environment.
-func SecretOverridden(path string) bool {
-	given, _ := auth.SecretFromEnv()
-	own, _ := loadSecret(SecretIn(path))
-	return given != nil && own != nil && !hmac.Equal(given, own)
+// RetireSecret renames the folder's secret if it is none of those in use, so that no later start or restore accepts its
+// tokens again. It returns the new name, or "" if there was nothing to rename.
+func RetireSecret(path string, inUse ...[]byte) (string, error) {
+	own, _ := loadSecret(SecretIn(path)) // nothing uses a file that cannot be read
+	if own == nil || slices.ContainsFunc(inUse, func(secret []byte) bool { return hmac.Equal(secret, own) }) {
+		return "", nil
+	}
+
+	retired := SecretIn(path) + ".retired"
+	return retired, os.Rename(SecretIn(path), retired)
 }
 
 func loadOrCreate(dir string) ([]byte, error) {
@@ -123,15 +129,17 @@ func readSecret(f *os.File) ([]byte, error) {
 			"in a pod, mount the Secret with defaultMode 0440 and an fsGroup",
 			mode.Perm())
 	}
-	secret, err := io.ReadAll(io.LimitReader(f, SecretSize+1))
-	if err != nil {
-		return nil, err
+
+	const longestText = 256
+	content, err := io.ReadAll(io.LimitReader(f, longestText))
+	if err != nil || len(content) == SecretSize {
+		return content, err
 	}
-	if len(secret) != SecretSize {
-		return nil, fmt.Errorf("it does not have %d bytes but %d; put it back from a backup, "+
-			"or delete it to get a new one (existing tokens stop working, erasure receipts can no longer be verified)", SecretSize, info.Size())
+	if secret := auth.ParseSecret(string(content)); secret != nil {
+		return secret, nil
 	}
-	return secret, nil
+	return nil, fmt.Errorf("it does not have %d bytes but %d, and is no secret in hex or base64; put it back from a backup, "+
+		"or delete it to get a new one (existing tokens stop working, erasure receipts can no longer be verified)", SecretSize, info.Size())
 }
 
 // createSecret writes a new secret to a temporary file and hard-links that file to path. The link is atomic, and keeps

@@ -156,7 +156,7 @@ func runToken(w io.Writer, o tokenOptions) error {
 }
 
 func loadSecret(o tokenOptions) ([]byte, error) {
-	if err := datadir.CheckSecret(o.Data); err != nil {
+	if err := datadir.CheckSecret(o.Data, nil); err != nil {
 		return nil, err
 	}
 	if o.Create {
