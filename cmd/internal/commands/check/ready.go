@@ -57,12 +57,14 @@ container health check, or to wait for a server in a script.
 A degraded server is still ready. The exit code is 0 if the server is ready, and 1 if it
 is not ready or does not respond.`,
 		Example: `  likectl ready
+  likectl ready -c likectl.yaml
   likectl ready --data likectl-data --wait 30s
   likectl ready --admin http://127.0.0.1:9090 --output json`,
 		Args: cobra.NoArgs,
 	}
 	cmd.Flags().StringVar(&o.URL, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener, or of its API")
 	cmd.Flags().StringVar(&o.Data, "data", datadir.Default, "ask the server that runs on this data folder")
+	file := cmd.Flags().StringP("config", "c", "", "ask the server that runs with this configuration file")
 	cmd.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait for the server to become ready, at most 1h; 0s: check once")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -72,14 +74,36 @@ is not ready or does not respond.`,
 		if o.URL, err = adminapi.BaseURL(o.URL); err != nil {
 			return cli.Usagef("--admin: %w", err)
 		}
-		if cmd.Flags().Changed("admin") {
+
+		switch {
+		case cmd.Flags().Changed("admin"):
 			o.Data = ""
-		} else if cmd.Flags().Changed("data") {
+		case cmd.Flags().Changed("data"):
 			o.URL = ""
+		case *file != "":
+			if err := o.useFile(*file); err != nil {
+				return err
+			}
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), o)
 	}
 	return cmd
+}
+
+// useFile selects the admin listener that a configuration names, or else the server on its data folder. The rest of the file
+// need not be valid, because the server may have flags and variables that complete it.
+func (o *readyOptions) useFile(file string) error {
+	e, err := config.Explain(file, nil)
+	if err != nil {
+		return cli.WithCode(cli.Usage, err)
+	}
+
+	o.Data = e.Config.Data
+	if e.Config.AdminListen != config.Default().AdminListen {
+		o.URL = "http://" + e.Config.AdminListen
+		o.Data = ""
+	}
+	return nil
 }
 
 // runReady polls the server until it is ready or o.Wait has passed, and prints the last response.
