@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,10 +28,7 @@ var _ io.Writer = (*File)(nil)
 
 // Create opens a File for writing. The caller must call Commit or Discard when done.
 func Create(path string) (*File, error) {
-	target, err := filepath.EvalSymlinks(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		target, err = path, nil
-	}
+	target, err := atomicfile.Resolve(path)
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", path, err)
 	}

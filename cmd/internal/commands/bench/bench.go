@@ -10,6 +10,7 @@ import (
 
 	"likectl/benchmarks/result"
 	"likectl/cmd/internal/cli"
+	"likectl/pkg/store/datadir"
 	"likectl/tiers"
 )
 
@@ -50,6 +51,9 @@ The commands run and capacity measure a server that you have started.`,
 		}
 		if err := result.CheckPath(o.report); err != nil {
 			return cli.Usagef("--report: %w", err)
+		}
+		if err := cli.CheckOutFiles(datadir.Default, o.report); err != nil {
+			return err
 		}
 		return runTiers(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}

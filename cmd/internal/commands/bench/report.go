@@ -15,6 +15,7 @@ import (
 	"likectl/benchmarks/report"
 	"likectl/benchmarks/result"
 	"likectl/cmd/internal/cli"
+	"likectl/pkg/store/datadir"
 )
 
 func newReportCmd() *cobra.Command {
@@ -43,6 +44,9 @@ and each run's details. Several files, such as one for each tier, are shown side
 		}
 		if isOneOf(file, args) {
 			return cli.Usagef("--out %s would replace the runs that it reports; name another file; nothing was written", file)
+		}
+		if err := cli.CheckOutFiles(datadir.Default, file); err != nil {
+			return err
 		}
 		entries, err := report.Read(args)
 		if err != nil {

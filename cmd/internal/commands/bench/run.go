@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/api/telemetry"
 	"likectl/pkg/base/progress"
 	"likectl/pkg/client"
+	"likectl/pkg/store/datadir"
 	"likectl/pkg/store/postgres"
 )
 
@@ -159,7 +160,7 @@ func checkOutPath(path string) error {
 	if err := result.CheckPath(path); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	return nil
+	return cli.CheckOutFiles(datadir.Default, path)
 }
 
 // verdict returns an error with the exit code [cli.Threshold] if the run is invalid or missed a limit.

@@ -69,6 +69,9 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 		} else if len(args) == 1 {
 			o.path = args[0]
 		}
+		if err := cli.CheckOutFiles(o.Config.Data, o.path); err != nil {
+			return err
+		}
 		switch {
 		case o.dir != "" && o.path != "":
 			return cli.Usagef("both a file and --dir are given; name only one")

@@ -50,6 +50,9 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 	set.StringSliceVar(&o.causes, "cause", nil, "print only changes with these `CAUSES`: request, import, merge, erasure")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := cli.CheckOutFiles(o.Config.Data, o.cursorFile); err != nil {
+			return err
+		}
 		if saved, err := fileio.ReadText(o.cursorFile); err == nil {
 			o.cursor = strings.TrimSpace(string(saved))
 		} else if !errors.Is(err, fs.ErrNotExist) {

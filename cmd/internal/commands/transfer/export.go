@@ -106,6 +106,9 @@ see whether the export is complete.
 		if o.Pseudonymise, err = pseudonymise(o); err != nil {
 			return err
 		}
+		if err := cli.CheckOutFiles(o.Config.Data, o.Path, o.Pseudonymise.SaltFile); err != nil {
+			return err
+		}
 		if o.Kind, err = importer.ParseTable(kind); err != nil {
 			return cli.Usagef("--kind: %w", err)
 		}

@@ -3,8 +3,6 @@ package transfer
 import (
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -66,7 +64,7 @@ func addPseudonymise(cmd *cobra.Command) func(o exportOptions) (pseudonymOptions
 		case p.SaltFile == "":
 			return p, cli.Usagef("--pseudonymise needs --salt-file FILE; it is made if it is missing, and must be kept secret and be kept: " +
 				"exports under one salt can be joined, others cannot")
-		case sameFile(p.SaltFile, o.Path):
+		case cli.SameFile(p.SaltFile, o.Path):
 			return p, cli.Usagef("--salt-file and --out are the same file")
 		}
 		if err := export.CheckRotation(p.RotateAfter); err != nil {
@@ -74,19 +72,6 @@ func addPseudonymise(cmd *cobra.Command) func(o exportOptions) (pseudonymOptions
 		}
 		return p, nil
 	}
-}
-
-// sameFile reports whether two paths name the same file. The file need not exist. This check prevents an export from
-// overwriting the salt file.
-func sameFile(a, b string) bool {
-	at, errA := os.Stat(a)
-	to, errB := os.Stat(b)
-	if errA == nil && errB == nil {
-		return os.SameFile(at, to)
-	}
-	a, errA = filepath.Abs(a)
-	b, errB = filepath.Abs(b)
-	return errA == nil && errB == nil && a == b
 }
 
 // open loads the salt and prints its fingerprint. It returns nil if pseudonyms are off.

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -69,8 +67,8 @@ func addComparingFlags(cmd *cobra.Command) func(importOptions) (compareOptions, 
 		switch {
 		case !c.Compare && asOf+c.Differences != "", !c.Repair && set.Changed("max-unlikes"):
 			return c, cli.Usagef("--as-of and --differences are for --compare and --repair, and --max-unlikes for --repair")
-		case c.Differences == "-", isSameFile(c.Differences, o.Path), c.Differences != "" && isSameFile(filepath.Dir(c.Differences), o.Config.Data):
-			return c, cli.Usagef("--differences needs a file of its own outside the data folder, and not %s", c.Differences)
+		case c.Differences == "-", c.Differences != "" && cli.SameFile(c.Differences, o.Path):
+			return c, cli.Usagef("--differences needs a file of its own, and not %s", c.Differences)
 		case c.Compare && o.Reading.Table != "":
 			return c, cli.Usagef("--compare and --repair are for likes, and not for %s", o.Reading.Table)
 		case c.Compare && o.Create:
@@ -80,14 +78,8 @@ func addComparingFlags(cmd *cobra.Command) func(importOptions) (compareOptions, 
 		case set.Changed("max-unlikes") && c.MaxUnlikes < 1:
 			return c, cli.Usagef("--max-unlikes is %d, want 1 or more", c.MaxUnlikes)
 		}
-		return c, nil
+		return c, cli.CheckOutFiles(o.Config.Data, c.Differences)
 	}
-}
-
-func isSameFile(a, b string) bool {
-	first, errFirst := os.Stat(a)
-	second, errSecond := os.Stat(b)
-	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
 }
 
 // compare compares the source with the service, repairs the service if the options say so, and prints a report.

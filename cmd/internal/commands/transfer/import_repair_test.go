@@ -261,9 +261,9 @@ func TestAllDifferencesAreWrittenToAFile(t *testing.T) {
 		"only_in_likectl,unlike,u402,post,p402,likes,,",
 	})
 
-	for _, precious := range []string{path, filepath.Join(data, "likes.db")} {
+	for precious, refusal := range map[string]string{path: "a file of its own", filepath.Join(data, "likes.db"): "belongs to the data folder"} {
 		_, _, _, err := executeImport(t.Context(), nil, plainFlags(t, path, "--compare", "--differences", precious, "--data", data)...)
-		require.ErrorContains(t, err, "a file of its own")
+		require.ErrorContains(t, err, refusal)
 	}
 }
 

@@ -34,6 +34,10 @@ func withErasingService(ctx context.Context, o eraseOptions, do func(*service.Se
 
 // runErase erases or merges a user and prints the receipt.
 func runErase(ctx context.Context, out, errOut io.Writer, o eraseOptions) error {
+	if err := cli.CheckOutFiles(o.Config.Data, o.Receipt); err != nil {
+		return err
+	}
+
 	return withErasingService(ctx, o, func(e *service.Service) error {
 		if err := checkReceiptFile(ctx, o, e); err != nil {
 			return err
