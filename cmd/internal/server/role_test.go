@@ -17,7 +17,7 @@ import (
 func TestAServerRunsAsARoleThatOwnsNothing(t *testing.T) {
 	t.Parallel()
 	ctx, admin := t.Context(), containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	_, err := postgres.CreateViews(ctx, admin, ids.Text{Users: true, Items: true})
+	_, err := postgres.CreateViews(ctx, admin, ids.Text{Users: true, Items: true}, t.Output())
 	require.NoError(t, err)
 	owner, err := sql.Open("pgx", admin)
 	require.NoError(t, err)

@@ -133,7 +133,7 @@ func TestViewsShowWhatTheAPIShows(t *testing.T) {
 func TestViewsKeepTheirGrantsAndDependents(t *testing.T) {
 	t.Parallel()
 	ctx, dsn := t.Context(), containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	_, err := postgres.CreateViews(ctx, dsn, ids.Text{}) // the server changes the types
+	_, err := postgres.CreateViews(ctx, dsn, ids.Text{}, t.Output()) // the server changes the types
 	require.NoError(t, err)
 	s := serveText(t, "1", map[string]any{"postgres.dsn": dsn})[0]
 	db := openSQL(t, s)
@@ -142,7 +142,7 @@ func TestViewsKeepTheirGrantsAndDependents(t *testing.T) {
 	_, err = postgres.SchemaUpPartitioned(ctx, dsn, 2)
 	require.NoError(t, err)
 	caller{t, s, "ann"}.write("POST", "/v1/like", post("a"))
-	indexed, err := postgres.CreateViews(ctx, dsn, ids.Text{})
+	indexed, err := postgres.CreateViews(ctx, dsn, ids.Text{}, t.Output())
 	require.NoError(t, err)
 	require.True(t, indexed)
 	require.Equal(t, []string{"ann"}, db.rows("table mine"))

@@ -17,7 +17,7 @@ import (
 )
 
 // FillByTime fills Cassandra's table of likers by time, and shows the progress on out. It reports whether the table is
-// complete, which it is not while another command fills it, or beside instances that may not keep it current.
+// complete, which it is not beside instances that may not keep it current.
 func FillByTime(ctx context.Context, cfg config.Config, out io.Writer) (filled bool, err error) {
 	c, err := cfg.CassandraStore()
 	if err != nil {
@@ -37,7 +37,7 @@ func FillByTime(ctx context.Context, cfg config.Config, out io.Writer) (filled b
 		return false, err
 	}
 
-	err = postgres.WithIndexLock(ctx, cfg.Postgres.DSN.Reveal(), func() (err error) {
+	err = postgres.WithIndexLock(ctx, cfg.Postgres.DSN.Reveal(), out, func() (err error) {
 		if filled, err = cassandra.FilledByTime(ctx, c); err != nil || filled {
 			return err
 		}

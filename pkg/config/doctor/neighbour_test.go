@@ -79,7 +79,7 @@ func TestTheAdviceEndsDefaultGrants(t *testing.T) {
 	o.exec("create table posts (id int)")
 	_, err := postgres.SchemaUp(ctx, dsn)
 	require.NoError(t, err)
-	_, err = postgres.CreateViews(ctx, dsn, ids.Text{})
+	_, err = postgres.CreateViews(ctx, dsn, ids.Text{}, t.Output())
 	require.NoError(t, err)
 	// An earlier release left the first two grants. The last one is the manual's.
 	o.exec("grant all on likectl_likes, likectl_items to " + anon + "; grant execute on function likectl_journal_erase to public; " +
@@ -121,7 +121,7 @@ func TestMissingAndInvalidIndexesAreListed(t *testing.T) {
 	o := newOperator(t, dsn)
 	o.exec("drop index blocks_by_blocked, counters_by_item, edges_by_fortnight; update pg_index set indisvalid = false where indexrelid = 'items_by_owner'::regclass")
 	require.Contains(t, o.findings()["postgres indexes"].Found, "counters_by_item, edges_by_fortnight")
-	_, err := postgres.BuildIndexes(t.Context(), dsn)
+	_, err := postgres.BuildIndexes(t.Context(), dsn, t.Output())
 	require.NoError(t, err)
 	require.Contains(t, o.findings()["postgres damaged indexes"].Found, "blocks_by_blocked is missing, items_by_owner is invalid")
 	o.follow("postgres damaged indexes")

@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -128,21 +129,22 @@ func TestAnEarlierStoreIsIndexedWhileItTakesLikes(t *testing.T) {
 		_, err = writer.Exec(ctx, "begin; update edges set was = was where user_id = 99 and item_id = 1")
 		require.NoError(t, err)
 		var build errgroup.Group
-		build.Go(func() error { _, err := postgres.BuildIndexes(ctx, r.dsn); return err })
+		build.Go(func() error { _, err := postgres.BuildIndexes(ctx, r.dsn, t.Output()); return err })
 		// The build also waits briefly for other sessions' snapshots, and a cancel would miss such a wait.
 		waiting := fmt.Sprintf(" from pg_stat_activity where %d = any(pg_blocking_pids(pid)) and query like 'create index%%'", writer.PgConn().PID())
 		require.Eventually(t, func() bool { n, _ := r.Int(ctx, "select count(*)"+waiting); return n == 1 }, time.Minute, 10*time.Millisecond)
 		require.NoError(t, commit(ctx, r, like(99, 7777)))
-		made, err := postgres.BuildIndexes(ctx, r.dsn)
-		require.NoError(t, err)
-		require.False(t, made, "the first call is still building")
+		short, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
+		_, err = postgres.BuildIndexes(short, r.dsn, t.Output())
+		cancel()
+		require.Error(t, err, "the first call is still building")
 
 		require.True(t, r.holds(t, "select pg_cancel_backend(pid)"+waiting))
 		require.ErrorContains(t, build.Wait(), "safe to run the command again")
 		require.False(t, indexed())
 		require.NoError(t, writer.Close(ctx))
 		for _, want := range []bool{true, false} {
-			made, err = postgres.BuildIndexes(ctx, r.dsn)
+			made, err := postgres.BuildIndexes(ctx, r.dsn, t.Output())
 			require.NoError(t, err)
 			require.Equal(t, want, made)
 		}
@@ -174,7 +176,7 @@ func TestTheUserIndexIsWidenedWithoutAMomentWithoutIt(t *testing.T) {
 	_, err = reader.Exec(ctx, "begin; lock table edges in access share mode")
 	require.NoError(t, err)
 	var build errgroup.Group
-	build.Go(func() error { _, err := postgres.BuildIndexes(ctx, r.dsn); return err })
+	build.Go(func() error { _, err := postgres.BuildIndexes(ctx, r.dsn, t.Output()); return err })
 	waiting := fmt.Sprintf(" from pg_stat_activity where %d = any(pg_blocking_pids(pid)) and query like 'drop index%%_replaced'", reader.PgConn().PID())
 	require.Eventually(t, func() bool { n, _ := r.Int(ctx, "select count(*)"+waiting); return n == 1 }, time.Minute, 10*time.Millisecond)
 	require.True(t, r.holds(t, "select pg_cancel_backend(pid)"+waiting))
@@ -183,7 +185,7 @@ func TestTheUserIndexIsWidenedWithoutAMomentWithoutIt(t *testing.T) {
 	require.True(t, r.IndexedByItem(ctx))
 
 	require.NoError(t, reader.Close(ctx))
-	_, err = postgres.BuildIndexes(ctx, r.dsn)
+	_, err = postgres.BuildIndexes(ctx, r.dsn, t.Output())
 	require.NoError(t, err)
 	require.Equal(t, ofNewStore, indexes())
 	after, err := r.LatestLikes(ctx, likes.Likes, 99, 0, listing.Start(), 50)

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -129,6 +130,7 @@ func (x index) onTables(ctx context.Context, on session, query string, statement
 		for _, sql := range statements(how, t.Schema, t.Name) {
 			// Use the bare connection, because the session would wrap the statement in a transaction.
 			if err := on.PgConn().Exec(ctx, sql).Close(); err != nil {
+				awaitCancel(on.PgConn())
 				return false, fmt.Errorf("build the index %s; it is safe to run the command again, "+
 					"after a timeout with a direct connection instead of a pooler: %w", t.Name+x.suffix, err)
 			}
@@ -171,15 +173,16 @@ func indexEmptyTables(ctx context.Context, on session) error {
 }
 
 // BuildIndexes gives the store of an earlier release the indexes that a new one has, without blocking writes, and reports
-// whether it changed anything. It returns at once if another call is building them.
-func BuildIndexes(ctx context.Context, dsn string) (made bool, err error) {
+// whether it changed anything. It waits if another call is building them; see [WithIndexLock].
+func BuildIndexes(ctx context.Context, dsn string, notes io.Writer) (made bool, err error) {
 	err = withSchema(ctx, dsn, func(on session) error {
-		var complete bool
-		query := indexedSQL(laterIndexes...) + " and to_regclass('edges_by_user') is null and not exists (" + edgesByUser.replacedSQL() + ")"
-		if err := on.QueryRow(ctx, query).Scan(&complete); err != nil || complete {
+		if complete, err := hasLaterIndexes(ctx, on); err != nil || complete {
 			return err
 		}
-		return WithIndexLock(ctx, dsn, func() error {
+		return WithIndexLock(ctx, dsn, notes, func() error {
+			if complete, err := hasLaterIndexes(ctx, on); err != nil || complete {
+				return err
+			}
 			for _, x := range laterIndexes {
 				if _, err := x.build(ctx, on); err != nil {
 					return err
@@ -192,24 +195,11 @@ func BuildIndexes(ctx context.Context, dsn string) (made bool, err error) {
 	return made, err
 }
 
-// WithIndexLock calls build, unless another process is building indexes.
-func WithIndexLock(ctx context.Context, dsn string, build func() error) error {
-	// A build cannot run in a transaction, and a pooler rules out session locks. A second connection therefore
-	// holds the lock. It keeps no snapshot, for which the build would wait.
-	guard, err := connectTo(ctx, dsn)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		_, _ = guard.Exec(ctx, "rollback") // closing would release the lock only a moment later
-		_ = guard.Close(context.WithoutCancel(ctx))
-	}()
-	locked, err := texts(ctx, guard.PgConn(), `begin isolation level read committed;`+fmt.Sprintf(noTimeoutsSQL, true)+
-		guard.path.scope()+`select pg_try_advisory_xact_lock(hashtextextended('likectl indexes ' || current_schema(), 0))`)
-	if err != nil || locked[0] != "t" {
-		return err
-	}
-	return build()
+// hasLaterIndexes reports whether [BuildIndexes] has nothing to do.
+func hasLaterIndexes(ctx context.Context, on session) (complete bool, err error) {
+	query := indexedSQL(laterIndexes...) + " and to_regclass('edges_by_user') is null and not exists (" + edgesByUser.replacedSQL() + ")"
+	err = on.QueryRow(ctx, query).Scan(&complete)
+	return complete, err
 }
 
 // dropOldIndex needs the table to itself for an instant, since a partitioned index cannot be dropped concurrently.

@@ -115,7 +115,7 @@ func TestARoleThatOwnsNothingWhereFunctionsAreNotPublic(t *testing.T) {
 
 	_, err = postgres.SchemaUpPartitioned(ctx, admin, 2)
 	r.NoError(err)
-	_, err = postgres.CreateViews(ctx, admin, ids.Text{})
+	_, err = postgres.CreateViews(ctx, admin, ids.Text{}, t.Output())
 	r.NoError(err)
 	r.Empty(inspect(t, dsn).Denied)
 	r.NoError(postgres.SchemaUpOn(ctx, borrow(t, dsn), "public"))
@@ -169,7 +169,7 @@ func TestSchemaUpShutsOutSupabasesRoles(t *testing.T) {
 		(select string_agg(proname, ' ') from pg_proc where prosecdef and has_function_privilege('anon', oid, 'execute')))`
 	_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)
 	r.NoError(err)
-	_, err = postgres.CreateViews(ctx, dsn, ids.Text{})
+	_, err = postgres.CreateViews(ctx, dsn, ids.Text{}, t.Output())
 	r.NoError(err)
 	r.Equal("posts likectl_view_parts", text(t, conn, open), "the application's own table, and the names of the counters")
 	r.Equal("true", text(t, conn, "select has_sequence_privilege('public', 'likectl_set_generation', 'select')::text"))
@@ -218,7 +218,7 @@ func TestIndexBuildsOutlastARolesTimeouts(t *testing.T) {
 	execute(t, writer, "begin; update edges set was = was where user_id = 99 and item_id = 1")
 	var build errgroup.Group
 	ended := make(chan struct{})
-	build.Go(func() error { defer close(ended); _, err := postgres.BuildIndexes(ctx, dsn); return err })
+	build.Go(func() error { defer close(ended); _, err := postgres.BuildIndexes(ctx, dsn, t.Output()); return err })
 	poll(t, "the build has waited for longer than the timeouts", func() bool {
 		select {
 		case <-ended:
@@ -246,7 +246,7 @@ func TestRestrictedItemsHaveAnIndex(t *testing.T) {
 	dsn, conn := migrated(t)
 	execute(t, conn, `drop index if exists items_restricted; insert into items (item_type, item_id, owner_id, level, state, hide_counts)
 		select 1, n, 0, case n when 9 then 2 else 1 end, 1, false from generate_series(1, 20000) n; analyze items`)
-	made, err := postgres.BuildIndexes(t.Context(), dsn)
+	made, err := postgres.BuildIndexes(t.Context(), dsn, t.Output())
 	require.NoError(t, err)
 	require.True(t, made)
 	s := open(t, dsn)

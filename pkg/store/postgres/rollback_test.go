@@ -21,7 +21,7 @@ func TestReleaseRunsOnACompatibleSchema(t *testing.T) {
 	const known = postgres.SchemaVersion
 	ctx := t.Context()
 	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	_, err := postgres.CreateViews(ctx, dsn, ids.Text{})
+	_, err := postgres.CreateViews(ctx, dsn, ids.Text{}, t.Output())
 	require.NoError(t, err)
 	conn := connect(t, dsn)
 	execute(t, conn, laterMigration(known+1, known))
@@ -36,7 +36,7 @@ func TestReleaseRunsOnACompatibleSchema(t *testing.T) {
 	done, err := postgres.SchemaUpPartitioned(ctx, dsn, 4)
 	require.NoError(t, err)
 	require.Empty(t, done, "an earlier release rebuilds no table")
-	_, err = postgres.CreateViews(ctx, dsn, ids.Text{})
+	_, err = postgres.CreateViews(ctx, dsn, ids.Text{}, t.Output())
 	require.NoError(t, err)
 	execute(t, conn, "select later from likectl_items")
 	status, err := postgres.SchemaStatus(ctx, dsn)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"io"
 
 	"github.com/jackc/pgx/v5"
 
@@ -125,13 +126,13 @@ func (s *Store) SyncViews(ctx context.Context, text ids.Text) error {
 
 // CreateViews is like [Store.SyncViews], but uses text only if there are no views yet. It also builds their index
 // without blocking writes, and reports whether that was missing.
-func CreateViews(ctx context.Context, dsn string, text ids.Text) (indexed bool, err error) {
+func CreateViews(ctx context.Context, dsn string, text ids.Text, notes io.Writer) (indexed bool, err error) {
 	err = withSchema(ctx, dsn, func(on session) error {
 		err := pgx.BeginFunc(ctx, on, func(pgx.Tx) (err error) { text, err = syncViews(ctx, on, text, false); return err })
 		if err != nil || !text.Any() {
 			return err
 		}
-		return WithIndexLock(ctx, dsn, func() (err error) { indexed, err = namesByText.build(ctx, on); return err })
+		return WithIndexLock(ctx, dsn, notes, func() (err error) { indexed, err = namesByText.build(ctx, on); return err })
 	})
 	return indexed, err
 }

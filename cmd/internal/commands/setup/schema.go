@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strconv"
 	"time"
 
@@ -98,11 +99,11 @@ func schemaUp(ctx context.Context, cfg config.Config) ([]store.Migration, error)
 		}
 
 		indexes, err := eachDatabase(cfg, func(dsn string) ([]store.Migration, error) {
-			return listedAs("indexes")(postgres.BuildIndexes(ctx, dsn))
+			return listedAs("indexes")(postgres.BuildIndexes(ctx, dsn, os.Stderr))
 		})
 		done = append(done, indexes...)
 		if err == nil && !cfg.Needs().Log {
-			indexes, err = listedAs("index of text ids")(postgres.CreateViews(ctx, cfg.Postgres.DSN.Reveal(), cfg.IDs.Text()))
+			indexes, err = listedAs("index of text ids")(postgres.CreateViews(ctx, cfg.Postgres.DSN.Reveal(), cfg.IDs.Text(), os.Stderr))
 			done = append(done, indexes...)
 		}
 		if err != nil || !cfg.Needs().Registers {
