@@ -68,7 +68,7 @@ func TestAnInstanceReportsWhileItOpensATier(t *testing.T) {
 		all, err := members(ctx, reg)
 		require.NoError(t, err)
 		require.True(t, <-followed)
-		require.Equal(t, "instance a has not confirmed this step yet", r.blocker(all))
+		require.Equal(t, "waiting for instance a to reach this step, which normally takes a few seconds", r.blocker(all))
 		require.False(t, all[0].healthy(), "the others do its share of the copy")
 	})
 }

@@ -269,7 +269,7 @@ func (r *Record) blocker(all []Member) string {
 		case m.Problem != "":
 			return fmt.Sprintf("instance %s cannot follow: %s", m.Name, m.Problem)
 		case m.Confirmed != r.Sequence:
-			return fmt.Sprintf("instance %s has not confirmed this step yet", m.Name)
+			return fmt.Sprintf("waiting for instance %s to reach this step, which normally takes a few seconds", m.Name)
 		case m.Spooled > 0 && (r.Step == Switched || r.Step == Prepared) && r.Asked == nil && r.Goal != RolledBack:
 			return fmt.Sprintf("instance %s has operations in its spool", m.Name)
 		}

@@ -198,7 +198,7 @@ func TestARescuedFolderAppliesItsLogOnce(t *testing.T) {
 	s.shell("rm data/likes.db*; likectl schema up --data other; likectl backup other.backup --data other")
 	require.Contains(t, s.fails(2, "restore", "other.backup"), "kafka/ has the likes of store")
 	s.run("restore", "rescued")
-	require.Contains(t, s.run("backup", "after"), "likes 3, saves 0, undone 0, views 1,")
+	require.Contains(t, s.run("backup", "after"), "likes 3, saves 0, records of unlikes 0, views 1,")
 }
 
 func TestBackupsOutliveAJumpOfTheClock(t *testing.T) {

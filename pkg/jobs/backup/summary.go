@@ -109,7 +109,7 @@ func Check(r io.Reader, p *Progress) (Summary, error) {
 
 // String lists the contents as text.
 func (s Summary) String() string {
-	text := fmt.Sprintf("likes %d, saves %d, undone %d, views %d, shares %d, items %d, blocks %d, follows %d, erased users %d",
+	text := fmt.Sprintf("likes %d, saves %d, records of unlikes %d, views %d, shares %d, items %d, blocks %d, follows %d, erased users %d",
 		s.Likes, s.Saves, s.Tombstones, s.Views, s.Shares, s.Items, s.Blocks, s.Follows, s.Erasures)
 	if s.Reactions+s.Tallies > 0 {
 		text += fmt.Sprintf(", other reactions %d, other tallies %d", s.Reactions, s.Tallies)
