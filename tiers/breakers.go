@@ -3,6 +3,7 @@ package tiers
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"likectl/pkg/base/breaker"
@@ -108,11 +109,26 @@ func (t *Tier) guard(c breaker.BackendConfig) (*breaker.Backend, error) {
 	if c.Role == breaker.Primary {
 		c.Instead = t.rescueOr(c.Instead)
 	}
+	c.Instead = t.standbyOr(c.Instead)
 	b, err := breaker.NewBackend(c)
 	if err == nil {
 		t.Backends = append(t.Backends, b)
 	}
 	return b, err
+}
+
+// standbyOr replaces a backend's other messages, which describe a tier that takes likes, while the tier is a standby.
+func (t *Tier) standbyOr(other func() string) func() string {
+	return func() string {
+		switch {
+		case t.role.is(Standby):
+			return fmt.Sprintf("tier %d is open only for a migration and does not serve; the migration may have to wait", t.cfg.Tier)
+		case other != nil:
+			return other()
+		default:
+			return ""
+		}
+	}
 }
 
 // rescueOr puts the rescue of a deleted SQLite file before a database's other message, which calls its data safe.

@@ -40,6 +40,24 @@ func TestOneLateProbeAtTheStart(t *testing.T) {
 	}
 }
 
+func TestAStandbyDoesNotClaimToSpoolLikes(t *testing.T) {
+	tier := &Tier{log: slog.New(slog.DiscardHandler)}
+	tier.SetRole(Standby)
+	_, err := tier.guard(breaker.BackendConfig{
+		Name: "kafka", Role: breaker.Log, Means: "likes are spooled", Policy: breaker.KafkaPolicy(),
+		Probe: func(context.Context) error { return errors.New("no answer in time") },
+	})
+	require.NoError(t, err)
+	l, err := breaker.StartMonitor(t.Context(), breaker.MonitorConfig{Settle: breaker.Settle, Log: tier.log}, tier.Backends...)
+	require.NoError(t, err)
+
+	require.Contains(t, l.Status().Backends[0].Means, "does not serve")
+	require.EqualError(t, tier.Backends[0].Cause(), "probe: no answer in time")
+	tier.SetRole(Alone)
+	require.Equal(t, "likes are spooled", l.Status().Backends[0].Means)
+	require.NoError(t, l.Close(t.Context()))
+}
+
 // writable is a database that takes writes, unless it is down.
 type writable struct{ away atomic.Bool }
 

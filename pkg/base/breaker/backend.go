@@ -100,6 +100,9 @@ func (b *Backend) Up() bool { return b.state.Load().err == nil }
 // effect.
 func (b *Backend) Err() error { return b.state.Load().err }
 
+// Cause returns the failure that opened the breaker, without its effect on likes. It returns nil while the backend is up.
+func (b *Backend) Cause() error { return b.state.Load().cause }
+
 // refusal is the error for a call that the open circuit breaker rejected.
 type refusal struct{ error }
 

@@ -54,7 +54,7 @@ func OpenLate(ctx context.Context, cfg Config, log *slog.Logger) (*Late, error) 
 	_, err := l.get(startup)
 	switch {
 	case errors.Is(err, likes.ErrUnavailable):
-		log.Warn("the log is unavailable: likes are spooled on this machine until it is back", "topic", cfg.Topic, "error", err)
+		log.Warn("the log is unavailable; likectl keeps trying to open it", "topic", cfg.Topic, "error", err)
 		l.openInBackground(ctx, log)
 	case err != nil:
 		return nil, errors.Join(err, l.Close(ctx))

@@ -27,7 +27,7 @@ func TestAnInstanceStartsWithoutKafka(t *testing.T) {
 	logger := slog.New(slog.NewTextHandler(&log, nil))
 	l, err := kafka.OpenLate(t.Context(), c, logger)
 	require.NoError(t, err)
-	require.Contains(t, log.String(), "the log is unavailable: likes are spooled on this machine")
+	require.Contains(t, log.String(), "the log is unavailable; likectl keeps trying to open it")
 	require.Equal(t, 4, l.Partitions())
 	parts := []store.Part{{Partition: 1, Records: []store.Record{{Time: time.Now(), Value: []byte("x")}}}}
 	l.Append(t.Context(), parts)

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -124,8 +125,8 @@ func (s *Stack) close(ctx context.Context) error {
 func (s *Stack) Ready(ctx context.Context) error {
 	a := s.Assembly
 	for _, b := range a.Tier.Backends {
-		if !b.Up() {
-			return b.Err()
+		if cause := b.Cause(); cause != nil { // Err would describe an outage of the tier that serves
+			return fmt.Errorf("%s is down: %w", b.Name(), cause)
 		}
 	}
 	if a.Stores.Cache != nil {
