@@ -52,6 +52,8 @@ type Status struct {
 	Phase     string   `json:"phase"`
 	Record    Record   `json:"migration,omitzero"`
 	Instances []Member `json:"instances"`
+	// File is the absolute path of the configuration that the responding process serves with, if it has one.
+	File string `json:"file,omitempty"`
 	// UnknownSpools is the result of [UnknownSpools]. Only those that are also in Instances can hold up a migration.
 	UnknownSpools []Member `json:"unknown_spools,omitempty"`
 	// Plan is set if the request would start a migration.
@@ -101,6 +103,8 @@ type Control struct {
 	Registry Registry
 	// Current is the tier that serves requests if the service has never been migrated.
 	Current Side
+	// File becomes [Status.File].
+	File string
 	// Home names the home region, if that is not the region of the Registry.
 	Home string
 	// Plan finds the route from the serving tier to the requested tier, and checks the backends along that route. It changes
@@ -154,6 +158,7 @@ func (c Control) status(ctx context.Context) (s Status, err error) {
 		return s, err
 	}
 	s.Tier, s.Phase = c.serving(&s.Record).Tier, s.Record.Phase()
+	s.File = c.File
 	all, err := everyMember(ctx, c.Registry)
 	s.UnknownSpools = unknownSpools(all)
 	s.Instances = slices.DeleteFunc(all, Member.forgotten)

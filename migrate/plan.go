@@ -63,15 +63,19 @@ func (p *Plan) Feasible() bool {
 	return !slices.ContainsFunc(p.Findings, func(f doctor.Finding) bool { return f.State == doctor.Fail })
 }
 
-// requireBackends fails the plan if the target's Redis or Postgres is unreachable. Package doctor says what that means for
-// a service that already runs on them, which does not apply to a target.
+// requireBackends fails the plan if the target's Redis or Postgres is unreachable. Package doctor says what an outage means for
+// a service that already runs on a backend, which does not apply to a target.
 func (p *Plan) requireBackends() {
 	for i, f := range p.Findings {
 		noRedis := f.Check == "redis" && strings.Contains(f.Do, "redis.addrs")
 		noPostgres := f.Check == "postgres" && strings.Contains(f.Do, "check its dsn")
-		if noRedis || noPostgres {
+		noKafka := strings.HasPrefix(f.Check, "kafka") && f.State == doctor.Fail && strings.Contains(f.Means, "spool")
+		switch {
+		case noRedis || noPostgres:
 			p.Findings[i].State = doctor.Fail
 			p.Findings[i].Means = "no instance could open the target"
+		case noKafka:
+			p.Findings[i].Means = "the target could not take likes, so the migration does not begin"
 		}
 	}
 }
@@ -127,6 +131,9 @@ func (p *Plan) Explain() {
 		cutover := PlanStep{Move: move, Command: ActionCutover, Undo: "rollback; it keeps what was written since", Estimate: 2 * time.Second}
 		finish := PlanStep{Move: move, Command: ActionFinish, Undo: "migrate back", Estimate: time.Second}
 		finish.Does = fmt.Sprintf("close %v and refuse its writes", from)
+		if to.Needs().Log && !from.Needs().Log {
+			finish.Does += "; the SQL views stop working"
+		}
 		finish.Deletes = from.DeletedFor(to)
 		switch {
 		case changesRegions(from, to):

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"likectl/migrate"
+	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/config/doctor"
 	"likectl/pkg/likes"
@@ -27,10 +28,11 @@ func Control(own config.Config, reg migrate.Registry, t *Tier) migrate.Control {
 	if !t.Stores.Regions.IsHome() {
 		home = t.Stores.Regions.View().Home
 	}
-	return migrate.Control{Registry: reg, Current: t.Side, Home: home, Plan: func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
+	plan := func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
 		p := planner{own: own, t: t, reg: reg, Plan: &migrate.Plan{MaxRate: cmp.Or(q.MaxRate, migrate.DefaultMaxRate)}}
 		return p.Plan, p.run(ctx, from, q)
-	}}
+	}
+	return migrate.Control{Registry: reg, Current: t.Side, File: SideOf(t.Config).File, Home: home, Plan: plan}
 }
 
 // planner checks a migration before it starts. It changes nothing.
@@ -87,6 +89,9 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 		}
 	}
 	if err := p.planRules(ctx, q.Target); err != nil {
+		return err
+	}
+	if err := p.checkViews(ctx); err != nil {
 		return err
 	}
 
@@ -215,7 +220,7 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 	}
 	if CheckBackends(cfg, true) != nil {
 		return invalid("the configuration does not name the backends of tier %d; give one that does with --target FILE; "+
-			"`likectl config init --from FILE --tier %[1]d` writes it", side.Tier)
+			"`%s` prints it", side.Tier, p.initCommand())
 	}
 	// Validate again, because the settings of tier 4 are not checked at lower tiers.
 	if err := cfg.Validate(); err != nil && side.Needs().Registers {
@@ -261,6 +266,15 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 		err = p.checkKeyspace(ctx, cfg)
 	}
 	return err
+}
+
+// initCommand returns the command that prints a target for the end of the route.
+func (p planner) initCommand() string {
+	tier := p.Route[len(p.Route)-1].Tier
+	if file := p.Route[0].File; file != "" {
+		return fmt.Sprintf("likectl config init --from %s --tier %d", usageerr.Quoted(file), tier)
+	}
+	return fmt.Sprintf("likectl config init --tier %d --set postgres.dsn=DSN", tier)
 }
 
 // checkKeyspace fails the plan unless the target's keyspace is empty. A rollback truncates that keyspace.

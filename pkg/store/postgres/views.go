@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore/tables"
 )
 
@@ -49,6 +50,17 @@ select (select relnamespace::regnamespace::text from pg_class where oid = 'edges
 	coalesce(bool_or(atttypid = 'text'::regtype) filter (where attname in ('user_id', 'owner_id')), $1::bool),
 	coalesce(bool_or(atttypid = 'text'::regtype) filter (where attname = 'item_id'), $2::bool)
 from pg_attribute where attrelid in (to_regclass('likectl_likes'), to_regclass('likectl_counts'), to_regclass('likectl_items'))`
+
+	// viewDependentsSQL lists the views and functions that read the views, directly or not. A view depends through its rule.
+	viewDependentsSQL = `
+with recursive readers (class, id, own) as (
+	select 'pg_class'::regclass::oid, to_regclass(name)::oid, true from unnest(array['likectl_counts', 'likectl_likes', 'likectl_items']) name
+	union
+	select case when w.oid is null then d.classid else 'pg_class'::regclass::oid end, coalesce(w.ev_class, d.objid), false
+	from readers r join pg_depend d on d.refclassid = r.class and d.refobjid = r.id and d.deptype = 'n'
+	left join pg_rewrite w on d.classid = 'pg_rewrite'::regclass and w.oid = d.objid
+	where w.ev_class is distinct from r.id)
+select array(select distinct (pg_identify_object(class, id, 0)).identity from readers where not own order by 1)`
 )
 
 func viewsSQL(schema string, text ids.Text) string {
@@ -122,6 +134,18 @@ func (s *Store) SyncViews(ctx context.Context, text ids.Text) error {
 			"to use the views, run `likectl schema up` with this configuration and the role that owns the tables", "error", err)
 	}
 	return ctx.Err()
+}
+
+// ViewDependents names the application's objects that depend on the SQL views. Postgres does not know those of a function whose
+// body is a string.
+func (s *Store) ViewDependents(ctx context.Context) (names []string, err error) {
+	err = s.withLongTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, viewDependentsSQL).Scan(&names)
+	})
+	if err != nil {
+		return nil, likes.Errorf(likes.ErrUnavailable, "list what depends on the SQL views: %w", err)
+	}
+	return names, nil
 }
 
 // CreateViews is like [Store.SyncViews], but uses text only if there are no views yet. It also builds their index

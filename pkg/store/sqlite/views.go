@@ -20,6 +20,14 @@ const (
 	strftime('%Y-%m-%dT%H:%M:%S', e.liked_at / 1000000 - (e.liked_at % 1000000 < 0), 'unixepoch') || printf('.%06dZ', (e.liked_at % 1000000 + 1000000) % 1000000))`
 
 	createByName statement = "CREATE INDEX IF NOT EXISTS text_ids_by_name ON text_ids (name) WHERE name <> ''"
+
+	// selectViewDependents searches the definitions for whole names, because SQLite records no dependencies.
+	selectViewDependents statement = `WITH RECURSIVE readers (name, own) AS (
+	VALUES ('likectl_counts', true), ('likectl_likes', true), ('likectl_items', true)
+	UNION
+	SELECT v.name, false FROM readers r JOIN sqlite_schema v ON v.type = 'view' AND v.name <> r.name
+		AND lower(v.sql) || ' ' GLOB '*[^a-z0-9_]' || lower(r.name) || '[^a-z0-9_]*')
+SELECT name FROM readers WHERE NOT own AND name NOT IN (SELECT name FROM readers WHERE own) ORDER BY name`
 )
 
 // SyncViews creates or updates the SQL views, and the index that they need.
@@ -42,6 +50,17 @@ func (s *Store) SyncViews(ctx context.Context, text ids.Text) error {
 		}
 		return err
 	})
+}
+
+// ViewDependents names the application's views in this file that depend on the SQL views.
+func (s *Store) ViewDependents(ctx context.Context) (names []string, err error) {
+	err = s.read(ctx, "list what depends on the SQL views", func(c *conn) error {
+		return c.query(ctx, selectViewDependents, 1, func(v []driver.Value) {
+			name, _ := v[0].(string)
+			names = append(names, name)
+		})
+	})
+	return names, err
 }
 
 // replaceView writes nothing if the view has this query already.

@@ -48,6 +48,7 @@ type Database interface {
 	EraseInJournal(ctx context.Context, user likes.UserID) error
 	UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
 	SyncViews(ctx context.Context, text ids.Text) error
+	ViewDependents(ctx context.Context) ([]string, error)
 	EraseDirty(ctx context.Context, user likes.UserID, evict func([]likes.Edge) error) error
 }
 
