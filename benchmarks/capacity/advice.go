@@ -11,8 +11,8 @@ type Advice struct {
 	Triggers []Trigger `json:"triggers"`
 	Reached  bool      `json:"reached"`
 	Advice   string    `json:"advice"`
-	// Commands holds the shell commands that start the migration. It is empty unless a migration is the cure.
-	Commands []string `json:"commands"`
+	// MoveTo is the tier to migrate to, on real backends. It is 0 unless a migration is the cure.
+	MoveTo int `json:"-"`
 }
 
 const (
@@ -28,11 +28,10 @@ type cure struct {
 	tier int
 }
 
-// Advise decides what the observed instance needs: nothing, more machines, or another tier. Its tier must be
-// 1 to 5. The server argument holds the flags that the suggested commands need to reach the instance.
-func Advise(o *Observation, server string) Advice {
+// Advise decides what the observed instance needs: nothing, more machines, or another tier. Its tier must be 1 to 5.
+func Advise(o *Observation) Advice {
 	s := &o.Now
-	a := Advice{Tier: s.Tier, Triggers: Triggers(o), Commands: []string{}}
+	a := Advice{Tier: s.Tier, Triggers: Triggers(o)}
 	d := diagnosis{o, a.Triggers}
 	a.Reached = slices.ContainsFunc(a.Triggers, func(t Trigger) bool { return t.Reached })
 
@@ -51,18 +50,8 @@ func Advise(o *Observation, server string) Advice {
 	}
 
 	a.Advice = c.text
-	if c.tier > 0 {
-		a.Commands = migration(c.tier, s.Embedded, server)
-	}
+	a.MoveTo = c.tier
 	return a
-}
-
-func migration(to int, embedded bool, server string) []string {
-	commands := []string{fmt.Sprintf("likectl config init --tier %d > target.yaml  # then put in your settings and backends", to)}
-	if embedded || to == 4 {
-		commands = append(commands, "likectl schema up -c target.yaml")
-	}
-	return append(commands, "likectl migrate plan --target target.yaml "+server, "likectl migrate run --target target.yaml "+server+" --execute")
 }
 
 // diagnosis finds the cause of an observation's triggers.
@@ -110,9 +99,11 @@ func (d diagnosis) cureForLog() cure {
 	s := &d.Now
 	const checkAggregators = "A trigger is reached: counting falls behind. Check that the aggregators run, and have CPU time to spare. "
 	// At tier 3, one item has one partition, and so one lane.
-	manyItemsLag := d.reachedOnly(lateCounts, lateHotCounts) && (s.Tier > 3 || !d.viral())
+	manyItemsLag := d.reachedOnly(lateCounts, lateHotCounts, databaseCPU) && (s.Tier > 3 || !d.viral())
 
 	switch {
+	case d.reachedOnly(databaseCPU):
+		return cure{text: "A trigger is reached: the database is busy. Add databases: docs/scaling.md#add-a-database. `likectl bench plan` says how many."}
 	case manyItemsLag && s.Tier == 3:
 		return cure{text: checkAggregators + "Then add databases: docs/scaling.md#add-a-database. `likectl bench plan` says how many."}
 	case manyItemsLag:

@@ -71,7 +71,6 @@ func Triggers(o *Observation) []Trigger {
 	switch s.Tier {
 	case 1:
 		add(slowWrites, only(busy, s.WriteLatency.P99), maxWriteP99, "ms", idle)
-		add(databaseCPU, o.DatabaseCPU, maxDatabaseCPU, "%", "likectl cannot see it; pass --database-cpu")
 		lag := held(func(s *metricsclient.Signals) float64 { return s.ReplicaLag })
 		// Replica lag is measured as the age of the replica's last commit. On an idle database that age grows even
 		// though the replica is up to date, so use it only if there are enough writes.
@@ -93,6 +92,7 @@ func Triggers(o *Observation) []Trigger {
 		add(lateCounts, delay, 1, "s", "")
 	}
 	if s.Tier < topTier {
+		add(databaseCPU, o.DatabaseCPU, maxDatabaseCPU, "%", "likectl cannot see it; pass --database-cpu")
 		add(fmt.Sprintf("likes, against tier %d's rule of thumb", s.Tier), new((s.Likes+s.Unlikes)*float64(o.Instances)), References[s.Tier-1].Likes, "/s", "")
 	}
 	return all

@@ -72,6 +72,8 @@ func TestOnKafka(t *testing.T) {
 		"a lower tier":                                 aLowerTierMissesTheLog,
 		"an unsafe topic":                              aCompactedTopicIsRefused,
 		"dead letters of another store":                deadLettersOfAnotherStore,
+		"the commands of tiers advise":                 adviceLeadsUpTheTiers,
+		"views that a move ends":                       aMoveNamesTheViewsThatItEnds,
 		"markers and wrong dates in the log":           func(t *testing.T, _ string) { logWithOddRecords(t, server) },
 	} {
 		t.Run(name, func(t *testing.T) {

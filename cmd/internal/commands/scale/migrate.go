@@ -29,6 +29,8 @@ type migrateOptions struct {
 
 	// executing is the command line that carries out a dry run.
 	executing string
+	// serviceFlags are the flags with which the user has named the service.
+	serviceFlags []string
 	// alone is set if no server runs, and the command has done the work.
 	alone bool
 }
@@ -127,6 +129,7 @@ func runWithoutSubcommand(cmd *cobra.Command, o *migrateOptions) {
 // runAction completes the options from the command line, and calls [runMigrate].
 func runAction(cmd *cobra.Command, action migrate.Action, args []string, o migrateOptions) (err error) {
 	o.executing = executingCommand(cmd)
+	o.serviceFlags = cli.FlagsAmong(cmd, "config", "data", "embedded", "dsn", "platform-env", "region", "admin")
 	o.Request.Action = action
 	if len(args) > 0 {
 		o.Request.Instance = args[0]

@@ -127,7 +127,7 @@ func printStatus(w io.Writer, o migrateOptions, s *migrate.Status) error {
 	case !r.Exists():
 		b.WriteString(serves(s) + " It has never been migrated.\n")
 	case r.Active():
-		b.WriteString(underWay(s))
+		b.WriteString(underWay(s, o.serviceFlags))
 	default:
 		b.WriteString(migrationSummary(s, o))
 	}
@@ -142,7 +142,7 @@ func printStatus(w io.Writer, o migrateOptions, s *migrate.Status) error {
 }
 
 // underWay describes a migration that has not ended.
-func underWay(s *migrate.Status) string {
+func underWay(s *migrate.Status, serviceFlags []string) string {
 	var b strings.Builder
 	r := &s.Record
 	fmt.Fprintf(&b, "%s: %s", heading(r), s.Phase)
@@ -162,24 +162,29 @@ func underWay(s *migrate.Status) string {
 			fmt.Fprintf(&b, "  %s\n", e)
 		}
 	}
-	b.WriteString(paragraph(serves(s) + nextCommand(r)))
+	advice, action := nextAction(r)
+	b.WriteString(paragraph(serves(s) + advice))
+	if action != "" {
+		fmt.Fprintf(&b, "  %s --execute\n", cli.CommandLine("migrate "+action, serviceFlags))
+	}
 	b.WriteString(newRegions(s))
 	return b.String()
 }
 
-// nextCommand says what the operator can do during a migration.
-func nextCommand(r *migrate.Record) string {
+// nextAction says what the operator can do during a migration, and returns the subcommand for which it waits, if any.
+func nextAction(r *migrate.Record) (advice, action string) {
+	const choice = " Next, use `rollback`, or go on with:"
 	switch {
 	case !r.Arrived() && r.Goal == migrate.Finished && !r.Returning:
-		return " The migration goes on until it has finished; `cutover` makes it stop while it can be rolled back."
+		return " The migration goes on until it has finished; `cutover` makes it stop while it can be rolled back.", ""
 	case !r.Arrived() || r.Returning:
-		return ""
+		return "", ""
 	case r.Verified != nil && r.Verified.Left() > 0:
-		return " Next: `likectl migrate verify --repair --execute`, or `rollback`."
+		return choice, "verify --repair"
 	case r.Step == migrate.Prepared:
-		return " Next: `likectl migrate cutover --execute`, or `rollback`."
+		return choice, "cutover"
 	default:
-		return " Next: `likectl migrate finish --execute`, or `rollback`."
+		return choice, "finish"
 	}
 }
 

@@ -54,7 +54,10 @@ Run it at the peak of your load. During an outage it gives no advice, and exits 
 		if set.Changed("database-cpu") {
 			o.DatabaseCPU = cpu
 		}
-		advice := capacity.Advise(o, fmt.Sprintf("--admin %s --data %s", at.Admin, at.Config.Data))
+		advice := adviceReport{Advice: capacity.Advise(o), Commands: []string{}}
+		if advice.MoveTo > 0 {
+			advice.Commands = migrationRecipe(cmd.Context(), at, advice.MoveTo, o.Now.Embedded)
+		}
 		if err := printAdvice(cmd.OutOrStdout(), output, &advice, &o.Now); err != nil || !advice.Reached {
 			return err
 		}
@@ -100,10 +103,16 @@ func hottest(ctx context.Context, at service.Target) *float64 {
 	}
 }
 
-func printAdvice(w io.Writer, output cli.Output, a *capacity.Advice, s *metricsclient.Signals) error {
+// adviceReport is the advice with the shell commands for its migration, if it has one.
+type adviceReport struct {
+	capacity.Advice
+	Commands []string `json:"commands"`
+}
+
+func printAdvice(w io.Writer, output cli.Output, a *adviceReport, s *metricsclient.Signals) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(struct {
-			*capacity.Advice
+			*adviceReport
 			Observed metricsclient.View `json:"observed"`
 		}{a, s.View})
 	}
@@ -123,7 +132,7 @@ func printAdvice(w io.Writer, output cli.Output, a *capacity.Advice, s *metricsc
 	if len(a.Triggers) > 0 {
 		_ = cli.PrintTable(&b, append(rows, nil)) // writing to memory cannot fail
 	}
-	advice := strings.Join(cli.Wrap(a.Advice, cli.Columns), "\n")
+	advice := strings.Join(cli.Wrap(a.Advice.Advice, cli.Columns), "\n")
 	fmt.Fprintln(&b, strings.Join(append([]string{advice}, a.Commands...), "\n  "))
 	_, err := io.WriteString(w, b.String())
 	return err
