@@ -11,13 +11,18 @@ export interface Options {
 }
 /** The user whose view a read returns, or undefined for a visitor who is signed out. */
 export type Viewer = string | null | undefined;
+/** What a request has beside its fields. */
+export interface Extras {
+    headers?: Record<string, string>;
+    signal?: AbortSignal;
+}
 /** Sends requests to one server, as the service or for a viewer. */
 export declare class Connection {
     #private;
     constructor(options: Options);
     sign(sub: string, scope: string, seconds: number): Promise<string>;
     /** Requests for a signed-out visitor carry no token, because a service sees private items. */
-    as<T>(viewer: Viewer, method: string, route: string, fields: object, more?: {}): Promise<T>;
-    call<T>(method: string, route: string, fields: object, more?: {}): Promise<T>;
-    sendAsService<T>(method: string, route: string, fields: object, more?: {}): Promise<[T, Headers]>;
+    as<T>(viewer: Viewer, method: string, route: string, fields: object, extras?: Extras): Promise<T>;
+    call<T>(method: string, route: string, fields: object, extras?: Extras): Promise<T>;
+    sendAsService<T>(method: string, route: string, fields: object, extras?: Extras): Promise<[T, Headers]>;
 }

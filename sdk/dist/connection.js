@@ -2,6 +2,7 @@
 import { checkOptions, userOf } from "./check.js";
 import { headersWith, LikeError } from "./protocol.js";
 import { request } from "./request.js";
+import { unlessAborted } from "./signal.js";
 import { secretOf, signJwt } from "./signing.js";
 import { resolveToken } from "./token.js";
 const environment = () => globalThis.process?.env;
@@ -27,20 +28,21 @@ export class Connection {
         return signJwt(secret, { iss: issuer, aud: audience, sub, scope, exp: Math.floor(Date.now() / 1000 + seconds) });
     }
     /** Requests for a signed-out visitor carry no token, because a service sees private items. */
-    async as(viewer, method, route, fields, more = {}) {
+    async as(viewer, method, route, fields, extras = {}) {
         if (viewer)
-            return this.call(method, route, { ...fields, user_id: userOf(viewer, "viewer") }, more);
-        const [answer] = await this.#send(method, route, fields, headersWith(undefined, more));
+            return this.call(method, route, { ...fields, user_id: userOf(viewer, "viewer") }, extras);
+        const [answer] = await this.#send(method, route, fields, undefined, extras);
         return answer;
     }
-    async call(method, route, fields, more = {}) {
-        const [answer] = await this.sendAsService(method, route, fields, more);
+    async call(method, route, fields, extras = {}) {
+        const [answer] = await this.sendAsService(method, route, fields, extras);
         return answer;
     }
-    async sendAsService(method, route, fields, more = {}) {
+    async sendAsService(method, route, fields, extras = {}) {
         const token = this.#options.token || (() => this.sign("1", "service", 900));
         try {
-            return await this.#send(method, route, fields, headersWith(await resolveToken(token), more));
+            const bearer = await unlessAborted(resolveToken(token), extras.signal);
+            return await this.#send(method, route, fields, bearer, extras);
         }
         catch (error) {
             if (error instanceof LikeError && error.code.startsWith("token_"))
@@ -58,7 +60,8 @@ export class Connection {
         const now = new Date(Date.now()).toISOString();
         return `${server} refuses a new token, because its clock differs from this process's, which says ${now}; correct the clock, or in a test use the real time for this call`;
     }
-    #send(method, route, fields, headers) {
-        return request(method, `${this.#options.url}/v1/${route}`, fields, { headers });
+    #send(method, route, fields, token, { headers, signal }) {
+        const init = { headers: headersWith(token, headers), signal };
+        return request(method, `${this.#options.url}/v1/${route}`, fields, init);
     }
 }

@@ -61,6 +61,10 @@ export interface Written {
     count?: number;
     hidden?: true;
 }
+export interface CallOptions {
+    /** Ends the call and closes its connection. The call then throws the code `aborted`. */
+    signal?: AbortSignal;
+}
 export interface ViewOptions {
     /** `views`, or a configured tally. */
     counter?: string;
@@ -157,6 +161,8 @@ export declare class LikeError extends Error {
     readonly code: string;
     /** Seconds until a retry can help. */
     readonly retryAfter?: number | undefined;
+    /** Whether a write has failed in such a way that it may have been applied. */
+    uncertain: boolean;
     constructor(
     /** The HTTP status, or 0 without a response. */
     status: number, code: string, detail: string, 
@@ -165,6 +171,9 @@ export declare class LikeError extends Error {
     /** Whether repeating the request may help. Repeat a like or an unlike only if the user has not clicked since. */
     get temporary(): boolean;
 }
+export declare const abortError: ({ reason }: AbortSignal) => LikeError & {
+    cause: any;
+};
 export declare const mineUnknownError: () => LikeError;
 /** Asks for an item's counts even if the viewer's own reactions are unknown. */
 export declare const preferLenient: {

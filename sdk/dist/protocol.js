@@ -2,6 +2,8 @@ export class LikeError extends Error {
     status;
     code;
     retryAfter;
+    /** Whether a write has failed in such a way that it may have been applied. */
+    uncertain = false;
     constructor(
     /** The HTTP status, or 0 without a response. */
     status, code, detail, 
@@ -15,9 +17,10 @@ export class LikeError extends Error {
     }
     /** Whether repeating the request may help. Repeat a like or an unlike only if the user has not clicked since. */
     get temporary() {
-        return this.status === 0 || this.status >= 500;
+        return (this.status === 0 && this.code !== "aborted") || this.status >= 500;
     }
 }
+export const abortError = ({ reason }) => Object.assign(new LikeError(0, "aborted", `the call's signal has ended it (${reason})`), { cause: reason });
 export const mineUnknownError = () => new LikeError(503, "unavailable", "the viewer's own reactions are unknown during an outage; ask again later");
 /** Asks for an item's counts even if the viewer's own reactions are unknown. */
 export const preferLenient = { Prefer: "handling=lenient" };

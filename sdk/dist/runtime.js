@@ -7,13 +7,15 @@ const inReactNative = globalThis.navigator?.product === "ReactNative";
 /** Runs a request with a time limit. React Native has no AbortSignal.timeout. */
 export async function withTimeout(run, timeout = timeouts.read, stop) {
     const controller = new AbortController();
-    stop?.addEventListener("abort", () => controller.abort());
+    const abort = () => controller.abort();
+    stop?.addEventListener("abort", abort);
     const timer = setTimeout(() => controller.abort(new Error("the request timed out")), timeout);
     try {
         return await run(controller.signal);
     }
     finally {
         clearTimeout(timer);
+        stop?.removeEventListener("abort", abort);
     }
 }
 export async function fetchUncached(url, init) {

@@ -2,6 +2,7 @@
 import { checkOptions, userOf } from "./check.js";
 import { headersWith, LikeError, type Token } from "./protocol.js";
 import { request } from "./request.js";
+import { unlessAborted } from "./signal.js";
 import { secretOf, signJwt } from "./signing.js";
 import { resolveToken } from "./token.js";
 
@@ -18,6 +19,12 @@ export interface Options {
 
 /** The user whose view a read returns, or undefined for a visitor who is signed out. */
 export type Viewer = string | null | undefined;
+
+/** What a request has beside its fields. */
+export interface Extras {
+  headers?: Record<string, string>;
+  signal?: AbortSignal;
+}
 
 const environment = () => (globalThis as { process?: { env?: Record<string, string | undefined> } }).process?.env;
 
@@ -44,21 +51,22 @@ export class Connection {
   }
 
   /** Requests for a signed-out visitor carry no token, because a service sees private items. */
-  async as<T>(viewer: Viewer, method: string, route: string, fields: object, more = {}): Promise<T> {
-    if (viewer) return this.call(method, route, { ...fields, user_id: userOf(viewer, "viewer") }, more);
-    const [answer] = await this.#send<T>(method, route, fields, headersWith(undefined, more));
+  async as<T>(viewer: Viewer, method: string, route: string, fields: object, extras: Extras = {}): Promise<T> {
+    if (viewer) return this.call(method, route, { ...fields, user_id: userOf(viewer, "viewer") }, extras);
+    const [answer] = await this.#send<T>(method, route, fields, undefined, extras);
     return answer;
   }
 
-  async call<T>(method: string, route: string, fields: object, more = {}): Promise<T> {
-    const [answer] = await this.sendAsService<T>(method, route, fields, more);
+  async call<T>(method: string, route: string, fields: object, extras: Extras = {}): Promise<T> {
+    const [answer] = await this.sendAsService<T>(method, route, fields, extras);
     return answer;
   }
 
-  async sendAsService<T>(method: string, route: string, fields: object, more = {}): Promise<[T, Headers]> {
+  async sendAsService<T>(method: string, route: string, fields: object, extras: Extras = {}): Promise<[T, Headers]> {
     const token = this.#options.token || (() => this.sign("1", "service", 900));
     try {
-      return await this.#send<T>(method, route, fields, headersWith(await resolveToken(token), more));
+      const bearer = await unlessAborted(resolveToken(token), extras.signal);
+      return await this.#send<T>(method, route, fields, bearer, extras);
     } catch (error) {
       if (error instanceof LikeError && error.code.startsWith("token_")) error.message = this.#explainRefusal(error);
       throw error;
@@ -74,7 +82,8 @@ export class Connection {
     return `${server} refuses a new token, because its clock differs from this process's, which says ${now}; correct the clock, or in a test use the real time for this call`;
   }
 
-  #send<T>(method: string, route: string, fields: object, headers: Headers): Promise<[T, Headers]> {
-    return request<T>(method, `${this.#options.url}/v1/${route}`, fields, { headers });
+  #send<T>(method: string, route: string, fields: object, token: string | undefined, { headers, signal }: Extras) {
+    const init = { headers: headersWith(token, headers), signal };
+    return request<T>(method, `${this.#options.url}/v1/${route}`, fields, init);
   }
 }

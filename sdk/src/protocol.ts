@@ -63,6 +63,11 @@ export interface Written {
   hidden?: true;
 }
 
+export interface CallOptions {
+  /** Ends the call and closes its connection. The call then throws the code `aborted`. */
+  signal?: AbortSignal;
+}
+
 export interface ViewOptions {
   /** `views`, or a configured tally. */
   counter?: string;
@@ -155,6 +160,9 @@ export interface Changes {
 }
 
 export class LikeError extends Error {
+  /** Whether a write has failed in such a way that it may have been applied. */
+  uncertain = false;
+
   constructor(
     /** The HTTP status, or 0 without a response. */
     readonly status: number,
@@ -169,9 +177,12 @@ export class LikeError extends Error {
 
   /** Whether repeating the request may help. Repeat a like or an unlike only if the user has not clicked since. */
   get temporary(): boolean {
-    return this.status === 0 || this.status >= 500;
+    return (this.status === 0 && this.code !== "aborted") || this.status >= 500;
   }
 }
+
+export const abortError = ({ reason }: AbortSignal) =>
+  Object.assign(new LikeError(0, "aborted", `the call's signal has ended it (${reason})`), { cause: reason });
 
 export const mineUnknownError = () =>
   new LikeError(503, "unavailable", "the viewer's own reactions are unknown during an outage; ask again later");

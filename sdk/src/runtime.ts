@@ -15,12 +15,14 @@ export async function withTimeout<T>(
   stop?: AbortSignal | null,
 ): Promise<T> {
   const controller = new AbortController();
-  stop?.addEventListener("abort", () => controller.abort());
+  const abort = () => controller.abort();
+  stop?.addEventListener("abort", abort);
   const timer = setTimeout(() => controller.abort(new Error("the request timed out")), timeout);
   try {
     return await run(controller.signal);
   } finally {
     clearTimeout(timer);
+    stop?.removeEventListener("abort", abort);
   }
 }
 

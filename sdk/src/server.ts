@@ -49,6 +49,7 @@ import {
 import {
   asError,
   backoff,
+  type CallOptions,
   type Change,
   type Changes,
   type FollowedLikers,
@@ -68,6 +69,7 @@ import {
   type ViewOptions,
   type Written,
 } from "./protocol.js";
+import { pause, signalOf, splitSignal } from "./signal.js";
 import { minVersion, reactionsIncluding, tokensIn, Versions } from "./versions.js";
 import { failedWith, type Outcome, outcomesOf, sendViews, viewsQuery } from "./viewbatch.js";
 import { pageWithin } from "./within.js";
@@ -76,6 +78,7 @@ export type { Options } from "./connection.js";
 export type { LikedItem, LikedOptions, Liker, ListOptions, ListPage } from "./lists.js";
 export type { BlockOp, FollowOp, ItemOp, ItemSettings, LikeOp, Stored } from "./operations.js";
 export type {
+  CallOptions,
   Change,
   Changes,
   FollowedLikers,
@@ -96,16 +99,15 @@ export { verifyWebhook } from "./signing.js";
 export type { Outcome } from "./viewbatch.js";
 export { LikeError };
 
-export interface PageOptions extends ReadOptions {
+export interface PageOptions extends ReadOptions, CallOptions {
   /** Returns within so many milliseconds. In an outage, each item then has an `error` instead of counts. */
   within?: number;
 }
 
-export interface ChangesOptions {
+export interface ChangesOptions extends CallOptions {
   /** Only the changes of these counters or groups. */
   counters?: string[];
   causes?: Change["cause"][];
-  signal?: AbortSignal;
   onRetry?: (error: LikeError) => void;
 }
 
@@ -113,7 +115,7 @@ const userRoute = (user: string) => `users/${encodeURIComponent(userOf(user))}`;
 
 /**
  * Calls likectl for any user. Failed calls throw a LikeError, and are not retried. `reactions` and the lists include this
- * object's own calls of `like` and `unlike` at every tier, so share one.
+ * object's own calls of `like` and `unlike` at every tier, so share one. The option `signal` ends a call.
  */
 export class Likes {
   readonly #api: Connection;
@@ -129,27 +131,28 @@ export class Likes {
     return this.#api.sign(userOf(user), "user", Number(seconds));
   }
 
-  like(user: string, item: Item, counter = "likes"): Promise<Written> {
-    return this.#set("POST", user, item, counter);
+  async like(user: string, item: Item, counter = "likes", options?: CallOptions): Promise<Written> {
+    return this.#set("POST", user, item, counter, signalOf("like", options));
   }
 
-  unlike(user: string, item: Item, counter = "likes"): Promise<Written> {
-    return this.#set("DELETE", user, item, counter);
+  async unlike(user: string, item: Item, counter = "likes", options?: CallOptions): Promise<Written> {
+    return this.#set("DELETE", user, item, counter, signalOf("unlike", options));
   }
 
   /** Counts a view. It is not safe to repeat. */
-  async view(viewer: Viewer, item: Item): Promise<Written> {
+  async view(viewer: Viewer, item: Item, options?: CallOptions): Promise<Written> {
+    const signal = signalOf("view", options);
     try {
-      return await this.#api.as(viewer, "POST", "view", wire(item));
+      return await this.#api.as(viewer, "POST", "view", wire(item), { signal });
     } catch (error) {
       if (viewer || !(error instanceof LikeError && error.status === 429)) throw error;
     }
     // Views without a token are limited by address, and all visitors share this backend's. So the service counts the
     // view, once a read without a token has shown what the visitor may see.
-    const [seen] = await this.reactions(undefined, [item], ["views"]);
+    const [seen] = await this.reactions(undefined, [item], ["views"], { signal });
     if (seen?.error)
       throw new LikeError(seen.error.error === "not_found" ? 404 : 503, seen.error.error, seen.error.detail);
-    const written = await this.#api.call<Written>("POST", "view", wire(item));
+    const written = await this.#api.call<Written>("POST", "view", wire(item), { signal });
     return seen?.hidden ? { hidden: true } : written;
   }
 
@@ -157,26 +160,27 @@ export class Likes {
    * Counts a view of each of up to 100 items in one request, and returns their outcomes in order. With `eventId` it is
    * safe to repeat.
    */
-  async views(viewer: Viewer, items: Item[], options: ViewOptions = {}): Promise<Viewed[]> {
-    const fields = viewsQuery(items, options);
-    const post = <T>(route: string, body: object) => this.#api.as<T>(viewer, "POST", route, body);
+  async views(viewer: Viewer, items: Item[], options: ViewOptions & CallOptions = {}): Promise<Viewed[]> {
+    const [signal, rest] = splitSignal(options);
+    const fields = viewsQuery(items, rest);
+    const post = <T>(route: string, body: object) => this.#api.as<T>(viewer, "POST", route, body, { signal });
     const outcomes = await sendViews(fields, post).catch((error) => {
       if (viewer || !(error instanceof LikeError && error.status === 429)) throw error;
       return items.map(() => failedWith(error));
     });
     const viewed: Viewed[] = items.map((item, i) => ({ item, ...outcomes[i] }));
     const limited = viewed.filter(({ error }) => error?.error === "rate_limited");
-    if (!viewer && limited.length > 0) await this.#countBeyondLimit(limited, fields);
+    if (!viewer && limited.length > 0) await this.#countBeyondLimit(limited, fields, signal);
     return viewed;
   }
 
   /** Does for a batch what `view` does beyond the address's limit, and updates the outcomes. */
-  async #countBeyondLimit(limited: Viewed[], fields: ReturnType<typeof viewsQuery>) {
+  async #countBeyondLimit(limited: Viewed[], fields: ReturnType<typeof viewsQuery>, signal?: AbortSignal) {
     const items = limited.map(({ item }) => item);
-    const page = await this.reactions(undefined, items, [fields.counter]).catch(() => []);
+    const page = await this.reactions(undefined, items, [fields.counter], { signal }).catch(() => []);
     const visible = page.filter(({ error }) => !error);
     const query = { ...fields, items: visible.map(({ item }) => wire(item)) };
-    const post = <T>(route: string, body: object) => this.#api.call<T>("POST", route, body);
+    const post = <T>(route: string, body: object) => this.#api.call<T>("POST", route, body, { signal });
     const counted = await sendViews(query, post).catch((error) => visible.map(() => failedWith(asError(error))));
     for (const [i, viewed] of limited.entries()) {
       const seen = page[i];
@@ -188,8 +192,9 @@ export class Likes {
   }
 
   /** Counts a user's share of an item. With `eventId` it is safe to repeat. */
-  async share(user: string, item: Item, options: ShareOptions = {}): Promise<Written> {
-    return this.#api.call("POST", "share", { ...shareFields(item, options), user_id: userOf(user) });
+  async share(user: string, item: Item, options: ShareOptions & CallOptions = {}): Promise<Written> {
+    const [signal, rest] = splitSignal(options);
+    return this.#api.call("POST", "share", { ...shareFields(item, rest), user_id: userOf(user) }, { signal });
   }
 
   /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
@@ -199,10 +204,11 @@ export class Likes {
     counters?: string[],
     options: PageOptions = {},
   ): Promise<ItemReactions[]> {
-    checkOptions("reactions", options, ["lenient", "within", "likers"]);
+    checkOptions("reactions", options, ["lenient", "within", "likers", "signal"]);
+    const [signal] = splitSignal(options);
     const likers = likersOf(options.likers);
     if (options.within !== undefined) {
-      const read = () => this.reactions(viewer, items, counters, { lenient: true, likers });
+      const read = () => this.reactions(viewer, items, counters, { lenient: true, likers, signal });
       return pageWithin(options.within, items, read);
     }
     const fields = query(items, counters);
@@ -211,64 +217,73 @@ export class Likes {
     const recent = this.#versions.forRead(viewer ? userOf(viewer, "viewer") : undefined, all);
     const answer = await reactionsIncluding(recent, all, (some, tokens) =>
       this.#api.as<Reactions>(viewer, "POST", "reactions", query(some, counters, likers), {
-        ...preferLenient,
-        ...minVersion(tokens),
+        headers: { ...preferLenient, ...minVersion(tokens) },
+        signal,
       }),
     );
     return pageOf(answer, items, fields.counter_types, options.lenient);
   }
 
   /** Lists the likers whom a signed-in viewer may see. It throws `hidden` if the list is closed to them. */
-  async *likers(viewer: string, item: Item, options: ListOptions = {}): AsyncGenerator<Liker> {
+  async *likers(viewer: string, item: Item, options: ListOptions & CallOptions = {}): AsyncGenerator<Liker> {
     yield* this.#likers(item, options, userOf(viewer, "viewer")).entries();
   }
 
   /** Returns one page of `likers`, with the cursor of the next. */
-  async likersPage(viewer: string, item: Item, options: ListOptions = {}): Promise<ListPage<Liker>> {
+  async likersPage(viewer: string, item: Item, options: ListOptions & CallOptions = {}): Promise<ListPage<Liker>> {
     return this.#likers(item, options, userOf(viewer, "viewer")).page();
   }
 
   /** Lists an item's likers, also of a private item or a closed list. */
-  async *allLikers(item: Item, options: ListOptions = {}): AsyncGenerator<Liker> {
+  async *allLikers(item: Item, options: ListOptions & CallOptions = {}): AsyncGenerator<Liker> {
     yield* this.#likers(item, options).entries();
   }
 
   /** Returns, for each of up to 50 items, up to three likers whom the viewer follows. */
-  async followedLikers(viewer: Viewer, type: string, ids: string[], counter = "likes"): Promise<FollowedLikers> {
+  async followedLikers(
+    viewer: Viewer,
+    type: string,
+    ids: string[],
+    counter = "likes",
+    options?: CallOptions,
+  ): Promise<FollowedLikers> {
+    const signal = signalOf("followedLikers", options);
     const fields = followedParameters(type, ids, counter);
     if (!viewer || ids.length === 0) return { likers: {}, partial: false };
-    return this.#api.as(viewer, "GET", "followed_likers", fields);
+    return this.#api.as(viewer, "GET", "followed_likers", fields, { signal });
   }
 
   /**
    * Lists the items that a user likes, including the private ones that they may see. Before you show the list to
    * another viewer, drop the items that `reactions` does not find for them.
    */
-  async *liked(user: string, options: LikedOptions = {}): AsyncGenerator<LikedItem> {
+  async *liked(user: string, options: LikedOptions & CallOptions = {}): AsyncGenerator<LikedItem> {
     yield* this.#liked(user, options).entries();
   }
 
   /** Returns one page of `liked`, with the cursor of the next. */
-  async likedPage(user: string, options: LikedOptions = {}): Promise<ListPage<LikedItem>> {
+  async likedPage(user: string, options: LikedOptions & CallOptions = {}): Promise<ListPage<LikedItem>> {
     return this.#liked(user, options).page();
   }
 
   /** Returns how many reactions a user has given and received. From tier 3 on, they can lack the latest writes. */
-  async totals(user: string): Promise<Totals> {
-    return this.#api.call("GET", `${userRoute(user)}/totals`, {});
+  async totals(user: string, options?: CallOptions): Promise<Totals> {
+    return this.#api.call("GET", `${userRoute(user)}/totals`, {}, { signal: signalOf("totals", options) });
   }
 
-  async top(viewer: Viewer, type: string, options: TopOptions = {}): Promise<Top["items"]> {
-    return (await this.#api.as<Top>(viewer, "GET", "top", topParameters(type, options))).items;
+  async top(viewer: Viewer, type: string, options: TopOptions & CallOptions = {}): Promise<Top["items"]> {
+    const [signal, rest] = splitSignal(options);
+    return (await this.#api.as<Top>(viewer, "GET", "top", topParameters(type, rest), { signal })).items;
   }
 
-  async history(viewer: Viewer, item: Item, options: HistoryOptions = {}): Promise<History["days"]> {
-    return (await this.#api.as<History>(viewer, "GET", "history", historyParameters(item, options))).days;
+  async history(viewer: Viewer, item: Item, options: HistoryOptions & CallOptions = {}): Promise<History["days"]> {
+    const [signal, rest] = splitSignal(options);
+    return (await this.#api.as<History>(viewer, "GET", "history", historyParameters(item, rest), { signal })).days;
   }
 
   /**
    * Follows the change feed from a cursor, from "now", or from its start. Store `next_cursor` after each page, also an
-   * empty one. It retries during an outage, and ends within a few seconds of `signal`.
+   * empty one. It retries during an outage, and `signal` ends it without an error.
    */
   async *changes(cursor?: string, options: ChangesOptions = {}): AsyncGenerator<Changes> {
     const filters = ["counters", "causes", "counter", "cause", "limit"];
@@ -278,105 +293,113 @@ export class Likes {
     if (cursor) cursor = textOf(cursor, "cursor");
     for (let failures = 0; !signal?.aborted; ) {
       try {
-        const page = await this.#api.call<Changes>("GET", "changes", {
-          ...only,
-          cursor,
-          wait: cursor === "now" ? 0 : 4,
-        });
+        const fields = { ...only, cursor, wait: cursor === "now" ? 0 : 4 };
+        const page: Changes = await this.#api.call("GET", "changes", fields, { signal });
         if (page.next_cursor !== cursor) yield page;
         [cursor, failures] = [page.next_cursor, 0];
       } catch (error) {
+        if (signal?.aborted) return;
         if (!(error instanceof LikeError && (error.temporary || error.status === 429))) throw error;
         onRetry(error);
-        await new Promise((resolve) => setTimeout(resolve, backoff(Math.min(++failures, 4))));
+        await pause(backoff(Math.min(++failures, 4)), signal);
       }
     }
   }
 
-  async setItem(item: Item, settings: ItemSettings): Promise<void> {
-    await this.#api.call("PUT", "items", itemFields(item, settings));
+  async setItem(item: Item, settings: ItemSettings, options?: CallOptions): Promise<void> {
+    await this.#api.call("PUT", "items", itemFields(item, settings), { signal: signalOf("setItem", options) });
   }
 
-  async deleteItem(item: Item): Promise<void> {
-    await this.#api.call("DELETE", "items", wire(item));
+  async deleteItem(item: Item, options?: CallOptions): Promise<void> {
+    await this.#api.call("DELETE", "items", wire(item), { signal: signalOf("deleteItem", options) });
   }
 
-  async block(blocker: string, blocked: string): Promise<void> {
-    await this.#api.call("PUT", "blocks", blockFields(blocker, blocked));
+  async block(blocker: string, blocked: string, options?: CallOptions): Promise<void> {
+    await this.#api.call("PUT", "blocks", blockFields(blocker, blocked), { signal: signalOf("block", options) });
   }
 
-  async unblock(blocker: string, blocked: string): Promise<void> {
-    await this.#api.call("DELETE", "blocks", blockFields(blocker, blocked));
+  async unblock(blocker: string, blocked: string, options?: CallOptions): Promise<void> {
+    await this.#api.call("DELETE", "blocks", blockFields(blocker, blocked), { signal: signalOf("unblock", options) });
   }
 
-  async follow(follower: string, followee: string): Promise<void> {
-    await this.#api.call("PUT", "follows", followFields(follower, followee));
+  async follow(follower: string, followee: string, options?: CallOptions): Promise<void> {
+    await this.#api.call("PUT", "follows", followFields(follower, followee), { signal: signalOf("follow", options) });
   }
 
-  async unfollow(follower: string, followee: string): Promise<void> {
-    await this.#api.call("DELETE", "follows", followFields(follower, followee));
+  async unfollow(follower: string, followee: string, options?: CallOptions): Promise<void> {
+    await this.#api.call("DELETE", "follows", followFields(follower, followee), {
+      signal: signalOf("unfollow", options),
+    });
   }
 
   /**
    * Adds or removes up to 1000 reactions in one request, and returns their outcomes in order. Each can fail alone, but a
    * malformed one fails the call. From tier 2 on, a read may lack them for a few seconds.
    */
-  async setLikes(ops: LikeOp[]): Promise<Outcome[]> {
+  async setLikes(ops: LikeOp[], options?: CallOptions): Promise<Outcome[]> {
+    const signal = signalOf("setLikes", options);
     const entries = likeOps(ops);
     if (entries.length === 0) return [];
-    return outcomesOf(await this.#api.call("POST", "likes:batch", { ops: entries }));
+    return outcomesOf(await this.#api.call("POST", "likes:batch", { ops: entries }, { signal }));
   }
 
   /** Changes the settings of up to 1000 items in one request. */
-  async setItems(ops: ItemOp[]): Promise<Stored> {
-    return this.#store("items:batch", itemOps(ops));
+  async setItems(ops: ItemOp[], options?: CallOptions): Promise<Stored> {
+    return this.#store("items:batch", itemOps(ops), signalOf("setItems", options));
   }
 
   /** Adds or removes up to 1000 blocks in one request. */
-  async setBlocks(ops: BlockOp[]): Promise<Stored> {
-    return this.#store("blocks:batch", blockOps(ops));
+  async setBlocks(ops: BlockOp[], options?: CallOptions): Promise<Stored> {
+    return this.#store("blocks:batch", blockOps(ops), signalOf("setBlocks", options));
   }
 
   /** Adds or removes up to 1000 follows in one request. */
-  async setFollows(ops: FollowOp[]): Promise<Stored> {
-    return this.#store("follows:batch", followOps(ops));
+  async setFollows(ops: FollowOp[], options?: CallOptions): Promise<Stored> {
+    return this.#store("follows:batch", followOps(ops), signalOf("setFollows", options));
   }
 
   /** Erases a user for good, waits until that is done, and returns the signed receipt. It needs erase.api. */
-  async erase(user: string): Promise<object> {
+  async erase(user: string, options?: CallOptions): Promise<object> {
+    const signal = signalOf("erase", options);
     for (let polls = 0; ; polls++) {
-      const { receipt } = await this.#api.call<{ receipt?: object }>("DELETE", userRoute(user), {});
+      const { receipt } = await this.#api.call<{ receipt?: object }>("DELETE", userRoute(user), {}, { signal });
       if (receipt) return receipt;
-      await new Promise((resolve) => setTimeout(resolve, backoff(Math.min(polls, 2))));
+      await pause(backoff(Math.min(polls, 2)), signal);
     }
   }
 
-  async #set(method: string, user: string, item: Item, counter: string): Promise<Written> {
+  async #set(method: string, user: string, item: Item, counter: string, signal?: AbortSignal): Promise<Written> {
     const fields = likeFields(user, item, counter);
     const liker = fields.user_id;
     const liked = itemOf(fields);
-    const [written, headers] = await this.#api.sendAsService<Written & { status: string }>(method, "like", fields);
+    const [written, headers] = await this.#api.sendAsService<Written & { status: string }>(method, "like", fields, {
+      signal,
+    });
     if (written.status === "accepted") this.#versions.addAccepted(liker, liked, tokensIn(headers));
     else this.#versions.add(liker, liked, tokensIn(headers));
     return written;
   }
 
-  async #store(route: string, ops: object[]): Promise<Stored> {
+  async #store(route: string, ops: object[], signal?: AbortSignal): Promise<Stored> {
     if (ops.length === 0) return { changed: 0, erased: [] };
-    return this.#api.call("POST", route, { ops });
+    return this.#api.call("POST", route, { ops }, { signal });
   }
 
   /** Without a viewer, the list is the service's. */
-  #likers(item: Item, options: ListOptions, viewer?: string): List<Liker> {
-    const known = likersParameters(item, options);
+  #likers(item: Item, options: ListOptions & CallOptions, viewer?: string): List<Liker> {
+    const [signal, rest] = splitSignal(options);
+    const known = likersParameters(item, rest);
     const fields = { ...known, user_id: viewer ?? known.user_id };
-    return likersList(fields, this.#get, () => this.#versions.forRead(fields.user_id, [itemOf(item)]));
+    return likersList(fields, this.#getter(signal), () => this.#versions.forRead(fields.user_id, [itemOf(item)]));
   }
 
-  #liked(user: string, options: LikedOptions): List<LikedItem> {
-    const fields = { ...likedParameters(options), user_id: userOf(user) };
-    return likedList(fields, this.#get, () => this.#versions.forUser(fields.user_id));
+  #liked(user: string, options: LikedOptions & CallOptions): List<LikedItem> {
+    const [signal, rest] = splitSignal(options);
+    const fields = { ...likedParameters(rest), user_id: userOf(user) };
+    return likedList(fields, this.#getter(signal), () => this.#versions.forUser(fields.user_id));
   }
 
-  readonly #get: Get = (route, fields, headers) => this.#api.call("GET", route, fields, headers);
+  #getter(signal: AbortSignal | undefined): Get {
+    return (route, fields, headers) => this.#api.call("GET", route, fields, { headers, signal });
+  }
 }
