@@ -1,5 +1,5 @@
 import { type LikedItem, type LikedOptions, type Liker, type ListOptions, type ListPage } from "./lists.js";
-import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reactions, type ReadOptions, type ShareOptions, type Token, type Top, type TopOptions, type Update, type Viewed, type ViewOptions, type Written } from "./protocol.js";
+import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reacted, type Reactions, type ReadOptions, type ShareOptions, type Token, type Top, type TopOptions, type Update, type Viewed, type ViewOptions, type Written } from "./protocol.js";
 /** The keys of the members that only the package itself uses. */
 export declare const lastToken: unique symbol;
 export declare const setWith: unique symbol;
@@ -13,12 +13,12 @@ export declare class Client {
     /** The token for a request that cannot wait for a new one. Undefined if the visitor may have changed. */
     get [lastToken](): string | undefined;
     /** Likes or unlikes an item. */
-    set(item: Item, on: boolean, counter?: string): Promise<Written>;
+    set(item: Item, on: boolean, counter?: string): Promise<Reacted>;
     /**
      * Is like `set`, but starts its request at once. With a signal, the request ends with the page, because
      * Chromium cannot abort one that outlives it.
      */
-    [setWith](item: Item, on: boolean, counter: string, token?: string, signal?: AbortSignal): Promise<Written>;
+    [setWith](item: Item, on: boolean, counter: string, token?: string, signal?: AbortSignal): Promise<Reacted>;
     /** Counts a view, or an event of a configured tally. */
     view(item: Item, counter?: string): Promise<Written>;
     /** Counts a view of each of up to 100 items in one request, and returns their outcomes in order. */

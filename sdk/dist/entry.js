@@ -259,14 +259,18 @@ export class Entry {
             if (!token && !this.host.signedIn)
                 throw new LikeError(401, "unauthorized", "Sign in first.");
             write.sentWith = token;
-            // With a signal, giving up closes the connection. The server then drops the write, so it cannot undo a later click.
-            const { count } = await this.#request(write, token, stop.signal);
+            // Giving up closes the connection. The server may still apply the write, but a click that arrives later wins.
+            const clickedAt = this.#clickedAt.get(counter);
+            const { status, count } = await this.#request(write, token, stop.signal);
             if (dropped())
                 return;
-            if (on)
+            const stored = status === "superseded" ? !on : on;
+            if (stored)
                 for (const rival of this.#rivals(counter))
                     this.#confirm(rival, false);
-            this.#confirm(counter, on);
+            this.#confirm(counter, stored);
+            if (stored !== on)
+                this.#giveUp(counter, clickedAt);
             if (count !== undefined)
                 this.#counts[counter] = count;
         }
@@ -281,6 +285,14 @@ export class Entry {
             if (!replaced())
                 await this.#write(write, attempt + 1);
         }
+    }
+    /** Forgets a click that has lost to one made elsewhere, but none made since. A read shows which rival has won. */
+    #giveUp(counter, clickedAt) {
+        for (const name of [counter, ...this.#rivals(counter)]) {
+            if (this.#clickedAt.get(name) === clickedAt)
+                this.#wanted.delete(name);
+        }
+        this.host.load(this);
     }
     async #request({ counter, on }, token, signal) {
         const replaced = on ? this.#rivals(counter).filter((rival) => this.#mine.get(rival)) : [];

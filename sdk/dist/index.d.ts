@@ -3,7 +3,7 @@ import { Client } from "./client.js";
 import { LikeError, type Token } from "./protocol.js";
 import { LikeViews } from "./views.js";
 export type { LikedItem, LikedOptions, Liker, ListOptions, ListPage } from "./lists.js";
-export type { Change, Changes, Counts, FollowedLikers, History, HistoryOptions, Item, Reactions, ReadOptions, ShareOptions, Token, Top, TopOptions, Update, Viewed, ViewOptions, Written, } from "./protocol.js";
+export type { Change, Changes, Counts, FollowedLikers, History, HistoryOptions, Item, Reacted, Reactions, ReadOptions, ShareOptions, Token, Top, TopOptions, Update, Viewed, ViewOptions, Written, } from "./protocol.js";
 export { Client, type LikeButton, LikeError, type LikeViews };
 declare global {
     interface HTMLElementTagNameMap {

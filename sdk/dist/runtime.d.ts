@@ -1,4 +1,4 @@
-/** In a burst, a write waits for its turn for up to 30 s. */
+/** The server answers a write within 25 s, of which it may wait 20 s for its turn. */
 export declare const timeouts: {
     read: number;
     write: number;

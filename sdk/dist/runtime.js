@@ -1,6 +1,6 @@
 // The differences between browsers, servers, Cloudflare Workers and React Native.
-/** In a burst, a write waits for its turn for up to 30 s. */
-export const timeouts = { read: 15_000, write: 45_000 };
+/** The server answers a write within 25 s, of which it may wait 20 s for its turn. */
+export const timeouts = { read: 15_000, write: 30_000 };
 export const inBrowser = "document" in globalThis;
 /** Its fetch turns the option `cache` into a query parameter, which the API refuses. */
 const inReactNative = globalThis.navigator?.product === "ReactNative";

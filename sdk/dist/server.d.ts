@@ -1,12 +1,12 @@
 import { type Options, type Viewer } from "./connection.js";
 import { type LikedItem, type LikedOptions, type Liker, type ListOptions, type ListPage } from "./lists.js";
 import { type BlockOp, type FollowOp, type ItemOp, type ItemSettings, type LikeOp, type Stored } from "./operations.js";
-import { type CallOptions, type Change, type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type ItemReactions, LikeError, type ReadOptions, type ShareOptions, type Top, type TopOptions, type Totals, type Viewed, type ViewOptions, type Written } from "./protocol.js";
+import { type CallOptions, type Change, type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type ItemReactions, LikeError, type Reacted, type ReadOptions, type ShareOptions, type Top, type TopOptions, type Totals, type Viewed, type ViewOptions, type Written } from "./protocol.js";
 import { type Outcome } from "./viewbatch.js";
 export type { Options } from "./connection.js";
 export type { LikedItem, LikedOptions, Liker, ListOptions, ListPage } from "./lists.js";
 export type { BlockOp, FollowOp, ItemOp, ItemSettings, LikeOp, Stored } from "./operations.js";
-export type { CallOptions, Change, Changes, FollowedLikers, History, HistoryOptions, Item, ItemReactions, ReadOptions, ShareOptions, Top, TopOptions, Totals, Viewed, ViewOptions, Written, } from "./protocol.js";
+export type { CallOptions, Change, Changes, FollowedLikers, History, HistoryOptions, Item, ItemReactions, Reacted, ReadOptions, ShareOptions, Top, TopOptions, Totals, Viewed, ViewOptions, Written, } from "./protocol.js";
 export { verifyWebhook } from "./signing.js";
 export type { Outcome } from "./viewbatch.js";
 export { LikeError };
@@ -29,8 +29,8 @@ export declare class Likes {
     constructor(options: Options);
     /** Returns a token for a user's browser or app. */
     signToken(user: string, seconds?: number): Promise<string>;
-    like(user: string, item: Item, counter?: string, options?: CallOptions): Promise<Written>;
-    unlike(user: string, item: Item, counter?: string, options?: CallOptions): Promise<Written>;
+    like(user: string, item: Item, counter?: string, options?: CallOptions): Promise<Reacted>;
+    unlike(user: string, item: Item, counter?: string, options?: CallOptions): Promise<Reacted>;
     /** Counts a view. It is not safe to repeat. */
     view(viewer: Viewer, item: Item, options?: CallOptions): Promise<Written>;
     /**
@@ -76,7 +76,7 @@ export declare class Likes {
      * Adds or removes up to 1000 reactions in one request, and returns their outcomes in order. Each can fail alone, but a
      * malformed one fails the call. From tier 2 on, a read may lack them for a few seconds.
      */
-    setLikes(ops: LikeOp[], options?: CallOptions): Promise<Outcome[]>;
+    setLikes(ops: LikeOp[], options?: CallOptions): Promise<(Outcome & Partial<Reacted>)[]>;
     /** Changes the settings of up to 1000 items in one request. */
     setItems(ops: ItemOp[], options?: CallOptions): Promise<Stored>;
     /** Adds or removes up to 1000 blocks in one request. */

@@ -7,7 +7,7 @@ import { blockFields, blockOps, followFields, followOps, itemFields, itemOps, li
 import { asError, backoff, LikeError, preferLenient, } from "./protocol.js";
 import { pause, signalOf, splitSignal } from "./signal.js";
 import { minVersion, reactionsIncluding, tokensIn, Versions } from "./versions.js";
-import { failedWith, outcomesOf, sendViews, viewsQuery } from "./viewbatch.js";
+import { failedWith, outcomeOf, sendViews, viewsQuery } from "./viewbatch.js";
 import { pageWithin } from "./within.js";
 export { verifyWebhook } from "./signing.js";
 export { LikeError };
@@ -214,7 +214,8 @@ export class Likes {
         const entries = likeOps(ops);
         if (entries.length === 0)
             return [];
-        return outcomesOf(await this.#api.call("POST", "likes:batch", { ops: entries }, { signal }));
+        const { results } = await this.#api.call("POST", "likes:batch", { ops: entries }, { signal });
+        return results.map((result) => (result.error ? outcomeOf(result) : result));
     }
     /** Changes the settings of up to 1000 items in one request. */
     async setItems(ops, options) {

@@ -20,9 +20,7 @@ interface Answer {
     error?: string;
     detail?: string;
 }
-export declare const outcomesOf: ({ results }: {
-    results: Answer[];
-}) => Outcome[];
+export declare function outcomeOf({ count, hidden, error, detail }: Answer): Outcome;
 export declare const failedWith: ({ code, message }: LikeError) => Outcome;
 /** Returns an outcome for each item. */
 export declare function sendViews(query: Query, post: Post): Promise<Outcome[]>;

@@ -18,16 +18,16 @@ export function viewsQuery(items, options) {
     const counter = textOf(options.counter ?? "views", "counter");
     return { items: all, counter, event_id: textOf(options.eventId ?? newEventId(), "eventId") };
 }
-function outcomeOf({ count, hidden, error, detail = "" }) {
+export function outcomeOf({ count, hidden, error, detail = "" }) {
     if (error)
         return { error: { error, detail } };
     return hidden ? { hidden } : count === undefined ? {} : { count };
 }
-export const outcomesOf = ({ results }) => results.map(outcomeOf);
 export const failedWith = ({ code, message }) => ({ error: { error: code, detail: message } });
 /** Returns an outcome for each item. */
 export async function sendViews(query, post) {
     if (query.items.length === 0)
         return [];
-    return outcomesOf(await post("views", query));
+    const { results } = await post("views", query);
+    return results.map(outcomeOf);
 }

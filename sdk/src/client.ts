@@ -36,6 +36,7 @@ import {
   type Item,
   LikeError,
   preferLenient,
+  type Reacted,
   type Reactions,
   type ReadOptions,
   type ShareOptions,
@@ -95,7 +96,7 @@ export class Client {
   }
 
   /** Likes or unlikes an item. */
-  async set(item: Item, on: boolean, counter = "likes"): Promise<Written> {
+  async set(item: Item, on: boolean, counter = "likes"): Promise<Reacted> {
     if (isPromise(on)) throw wrong("on", "true or false", on);
     return this[setWith](itemOf(item), on, textOf(counter, "counter"), await this.token());
   }
@@ -104,11 +105,11 @@ export class Client {
    * Is like `set`, but starts its request at once. With a signal, the request ends with the page, because
    * Chromium cannot abort one that outlives it.
    */
-  async [setWith](item: Item, on: boolean, counter: string, token?: string, signal?: AbortSignal): Promise<Written> {
+  async [setWith](item: Item, on: boolean, counter: string, token?: string, signal?: AbortSignal): Promise<Reacted> {
     const fields = { ...wire(item), counter };
     const after = minVersion(this.#versions.forRead(visitor, [item]));
     const init = { headers: headersWith(token, after), keepalive: !signal, signal };
-    const [written, headers] = await request<Written>(on ? "POST" : "DELETE", `${this.url}/v1/like`, fields, init);
+    const [written, headers] = await request<Reacted>(on ? "POST" : "DELETE", `${this.url}/v1/like`, fields, init);
     this.#versions.add(visitor, item, tokensIn(headers));
     return written;
   }

@@ -1,7 +1,7 @@
 import { type Client, lastToken, setWith } from "./client.js";
 import { leaveListeners } from "./lifecycle.js";
 import { Mine } from "./mine.js";
-import { asError, backoff, type Counts, type Item, LikeError, type Written } from "./protocol.js";
+import { asError, backoff, type Counts, type Item, LikeError, type Reacted } from "./protocol.js";
 
 /** How long live counts may lack a write without saying so: the longest lag that a tier allows, and two messages. */
 const lag = 4000;
@@ -301,11 +301,16 @@ export class Entry {
       if (dropped()) return;
       if (!token && !this.host.signedIn) throw new LikeError(401, "unauthorized", "Sign in first.");
       write.sentWith = token;
-      // With a signal, giving up closes the connection. The server then drops the write, so it cannot undo a later click.
-      const { count } = await this.#request(write, token, stop.signal);
+
+      // Giving up closes the connection. The server may still apply the write, but a click that arrives later wins.
+      const clickedAt = this.#clickedAt.get(counter);
+      const { status, count } = await this.#request(write, token, stop.signal);
       if (dropped()) return;
-      if (on) for (const rival of this.#rivals(counter)) this.#confirm(rival, false);
-      this.#confirm(counter, on);
+
+      const stored = status === "superseded" ? !on : on;
+      if (stored) for (const rival of this.#rivals(counter)) this.#confirm(rival, false);
+      this.#confirm(counter, stored);
+      if (stored !== on) this.#giveUp(counter, clickedAt);
       if (count !== undefined) this.#counts[counter] = count;
     } catch (error) {
       write.sentWith = undefined;
@@ -317,7 +322,15 @@ export class Entry {
     }
   }
 
-  async #request({ counter, on }: Click, token: string | undefined, signal?: AbortSignal): Promise<Written> {
+  /** Forgets a click that has lost to one made elsewhere, but none made since. A read shows which rival has won. */
+  #giveUp(counter: string, clickedAt: number | undefined) {
+    for (const name of [counter, ...this.#rivals(counter)]) {
+      if (this.#clickedAt.get(name) === clickedAt) this.#wanted.delete(name);
+    }
+    this.host.load(this);
+  }
+
+  async #request({ counter, on }: Click, token: string | undefined, signal?: AbortSignal): Promise<Reacted> {
     const replaced = on ? this.#rivals(counter).filter((rival) => this.#mine.get(rival)) : [];
     for (const changed of [counter, ...replaced]) this.#unsure.add(changed);
     const written = await this.host.client[setWith](this.item, on, counter, token, signal);

@@ -18,6 +18,7 @@ export type {
   History,
   HistoryOptions,
   Item,
+  Reacted,
   Reactions,
   ReadOptions,
   ShareOptions,

@@ -63,6 +63,20 @@ export interface Written {
   hidden?: true;
 }
 
+/** The result of a like, a save or another reaction, or of its removal. */
+export interface Reacted extends Written {
+  /** `superseded`: the write has waited and lost to the user's later click, so the opposite state is stored. */
+  status:
+    | ("liked" | "already_liked" | "unliked" | "not_liked")
+    | ("saved" | "already_saved" | "unsaved" | "not_saved")
+    | ("accepted" | "superseded");
+  /** The stored state. The counter `saves` has `user_saved` instead. */
+  user_liked?: boolean;
+  user_saved?: boolean;
+  /** Absent from tier 3 on, and if the write was only accepted. */
+  changed?: boolean;
+}
+
 export interface CallOptions {
   /** Ends the call and closes its connection. The call then throws the code `aborted`. */
   signal?: AbortSignal;

@@ -1,7 +1,7 @@
 // The differences between browsers, servers, Cloudflare Workers and React Native.
 
-/** In a burst, a write waits for its turn for up to 30 s. */
-export const timeouts = { read: 15_000, write: 45_000 };
+/** The server answers a write within 25 s, of which it may wait 20 s for its turn. */
+export const timeouts = { read: 15_000, write: 30_000 };
 
 export const inBrowser = "document" in globalThis;
 

@@ -59,6 +59,7 @@ import {
   type ItemReactions,
   LikeError,
   preferLenient,
+  type Reacted,
   type Reactions,
   type ReadOptions,
   type ShareOptions,
@@ -71,7 +72,7 @@ import {
 } from "./protocol.js";
 import { pause, signalOf, splitSignal } from "./signal.js";
 import { minVersion, reactionsIncluding, tokensIn, Versions } from "./versions.js";
-import { failedWith, type Outcome, outcomesOf, sendViews, viewsQuery } from "./viewbatch.js";
+import { failedWith, type Outcome, outcomeOf, sendViews, viewsQuery } from "./viewbatch.js";
 import { pageWithin } from "./within.js";
 
 export type { Options } from "./connection.js";
@@ -86,6 +87,7 @@ export type {
   HistoryOptions,
   Item,
   ItemReactions,
+  Reacted,
   ReadOptions,
   ShareOptions,
   Top,
@@ -131,11 +133,11 @@ export class Likes {
     return this.#api.sign(userOf(user), "user", Number(seconds));
   }
 
-  async like(user: string, item: Item, counter = "likes", options?: CallOptions): Promise<Written> {
+  async like(user: string, item: Item, counter = "likes", options?: CallOptions): Promise<Reacted> {
     return this.#set("POST", user, item, counter, signalOf("like", options));
   }
 
-  async unlike(user: string, item: Item, counter = "likes", options?: CallOptions): Promise<Written> {
+  async unlike(user: string, item: Item, counter = "likes", options?: CallOptions): Promise<Reacted> {
     return this.#set("DELETE", user, item, counter, signalOf("unlike", options));
   }
 
@@ -336,11 +338,14 @@ export class Likes {
    * Adds or removes up to 1000 reactions in one request, and returns their outcomes in order. Each can fail alone, but a
    * malformed one fails the call. From tier 2 on, a read may lack them for a few seconds.
    */
-  async setLikes(ops: LikeOp[], options?: CallOptions): Promise<Outcome[]> {
+  async setLikes(ops: LikeOp[], options?: CallOptions): Promise<(Outcome & Partial<Reacted>)[]> {
     const signal = signalOf("setLikes", options);
     const entries = likeOps(ops);
     if (entries.length === 0) return [];
-    return outcomesOf(await this.#api.call("POST", "likes:batch", { ops: entries }, { signal }));
+
+    type Batch = { results: (Reacted & { error?: string })[] };
+    const { results } = await this.#api.call<Batch>("POST", "likes:batch", { ops: entries }, { signal });
+    return results.map((result) => (result.error ? outcomeOf(result) : (result as Reacted)));
   }
 
   /** Changes the settings of up to 1000 items in one request. */
@@ -368,11 +373,11 @@ export class Likes {
     }
   }
 
-  async #set(method: string, user: string, item: Item, counter: string, signal?: AbortSignal): Promise<Written> {
+  async #set(method: string, user: string, item: Item, counter: string, signal?: AbortSignal): Promise<Reacted> {
     const fields = likeFields(user, item, counter);
     const liker = fields.user_id;
     const liked = itemOf(fields);
-    const [written, headers] = await this.#api.sendAsService<Written & { status: string }>(method, "like", fields, {
+    const [written, headers] = await this.#api.sendAsService<Reacted>(method, "like", fields, {
       signal,
     });
     if (written.status === "accepted") this.#versions.addAccepted(liker, liked, tokensIn(headers));

@@ -33,17 +33,16 @@ interface Answer {
   detail?: string;
 }
 
-function outcomeOf({ count, hidden, error, detail = "" }: Answer): Outcome {
+export function outcomeOf({ count, hidden, error, detail = "" }: Answer): Outcome {
   if (error) return { error: { error, detail } };
   return hidden ? { hidden } : count === undefined ? {} : { count };
 }
-
-export const outcomesOf = ({ results }: { results: Answer[] }): Outcome[] => results.map(outcomeOf);
 
 export const failedWith = ({ code, message }: LikeError): Outcome => ({ error: { error: code, detail: message } });
 
 /** Returns an outcome for each item. */
 export async function sendViews(query: Query, post: Post): Promise<Outcome[]> {
   if (query.items.length === 0) return [];
-  return outcomesOf(await post("views", query));
+  const { results } = await post<{ results: Answer[] }>("views", query);
+  return results.map(outcomeOf);
 }

@@ -109,3 +109,18 @@ test("an error says whether the write may have been applied", async () => {
   await expect(like(cut)).rejects.toMatchObject({ code: "network", uncertain: true });
   await expect(like(`http://${await freeAddress()}`)).rejects.toMatchObject({ code: "network", uncertain: false });
 });
+
+test("a superseded write returns the stored state", async () => {
+  const lost = { status: "superseded", count: 3, user_liked: false, changed: false } as const;
+  const results = [lost, { status: "superseded", count: 1, user_saved: true }];
+  const url = await listen(({ url }, response) =>
+    response.end(JSON.stringify(url === "/v1/like" ? lost : { results })),
+  );
+  const likes = new Likes({ url, secret });
+
+  for (const { status, user_liked } of [await likes.like("7", post), await new Client(url).set(post, true)]) {
+    expect([status === "superseded", user_liked]).toEqual([true, false]);
+  }
+  const like = { user: "7", item: post };
+  expect(await likes.setLikes([like, { ...like, counter: "saves", remove: true }])).toEqual(results);
+});

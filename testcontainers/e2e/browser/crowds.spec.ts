@@ -163,7 +163,7 @@ for (const kind of ["elements", "hooks"] as const) {
       site.line.keepNextWrite = kept;
       await button(page, first).click();
       await expect.poll(() => kept.data.length).toBeGreaterThan(0);
-      await Promise.all([page.waitForResponse(/v1\/like/), page.clock.runFor(15_100)]); // its retry
+      await Promise.all([page.waitForResponse(/v1\/like/), page.clock.runFor(30_100)]); // its retry
       await clickAndWait(page, later);
 
       const resume = site.server.freeze();

@@ -62,6 +62,37 @@ test("buttons whose first read fails say so, until it succeeds", async ({ page, 
   await expect(messages(page)).toHaveCount(0);
 });
 
+test("a superseded click shows the stored state, and is not sent again", async ({ page, serve }) => {
+  const server = await serve(["--demo"]);
+  await page.goto(`${server.url}/demo?visitor=1`);
+  await Promise.all([page.waitForResponse("**/v1/like"), button(page, "Upvote").click()]);
+
+  let writes = 0;
+  await page.route("**/v1/reactions", () => {}); // the response alone must be enough
+  await page.route("**/v1/like*", (route) => {
+    writes++;
+    const stored = route.request().method() === "DELETE";
+    const state = route.request().postData()?.includes("saves") ? "user_saved" : "user_liked";
+    return route.fulfill({ json: { status: "superseded", count: 5, [state]: stored } });
+  });
+  for (const name of ["Like", "Save", "Downvote", "Upvote"]) {
+    await button(page, name).click();
+    await expect(button(page, `${name} 5`)).toHaveAttribute("aria-pressed", String(name === "Upvote"));
+  }
+  expect(writes).toBe(4);
+  await expect(messages(page)).toHaveCount(0);
+});
+
+test("a write is sent again after 30 seconds", async ({ page, serve }) => {
+  const server = await serve(["--demo"]);
+  await page.clock.install();
+  await page.goto(`${server.url}/demo?visitor=1`);
+  await page.route("**/v1/like", () => {}, { times: 1 });
+  await Promise.all([page.waitForRequest("**/v1/like"), button(page, "Like").click()]);
+
+  await Promise.all([page.waitForResponse("**/v1/like", { timeout: 10_000 }), page.clock.fastForward(30_000)]);
+});
+
 test("a click does not cancel another user's in the same browser", async ({ page, serve }) => {
   const server = await serve(["--demo"]);
   const other = await page.context().newPage();
