@@ -4,7 +4,7 @@ import { likedList, likedParameters, likersList, likersParameters, } from "./lis
 import { headersWith, LikeError, preferLenient, } from "./protocol.js";
 import { request } from "./request.js";
 import { Stream } from "./stream.js";
-import { resolveToken } from "./token.js";
+import { expireTokens, resolveToken } from "./token.js";
 import { minVersion, reactionsIncluding, tokensIn, Versions } from "./versions.js";
 import { sendViews, viewsQuery } from "./viewbatch.js";
 /** Stands for the token's user, whose id the client does not know. */
@@ -47,6 +47,7 @@ export class Client {
     async set(item, on, counter = "likes") {
         if (isPromise(on))
             throw wrong("on", "true or false", on);
+        expireTokens();
         return this[setWith](itemOf(item), on, textOf(counter, "counter"), await this.token());
     }
     /**

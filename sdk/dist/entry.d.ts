@@ -18,6 +18,7 @@ export interface Host {
     /** Called with the counters that a click decides. */
     clicked(entry: Entry, counters: string[], time: number): void;
     wrote(entry: Entry): void;
+    noticeUser(token: string | undefined): void;
 }
 /** One item, shared by its buttons: what the server has confirmed, and what the visitor has clicked since. */
 export declare class Entry {

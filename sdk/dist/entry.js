@@ -254,6 +254,7 @@ export class Entry {
         try {
             await this.#flushed;
             const token = this.#flushToken ?? (await this.host.client.token());
+            this.host.noticeUser(token);
             if (dropped())
                 return;
             if (!token && !this.host.signedIn)

@@ -5,7 +5,7 @@ export declare let session: number;
  * page without another event.
  */
 export declare const leaveListeners: Set<(how: "hidden" | "left") => void>;
-/** Each is called when the page is shown again, or restored from the browser's back/forward cache. */
+/** Each is called when the page is shown again or gets the focus, or is restored from the browser's back/forward cache. */
 export declare const returnListeners: Set<(how: "shown" | "restored") => void>;
 /** It can be called many times, because a browser adds each listener only once. */
 export declare function followLifecycle(): void;

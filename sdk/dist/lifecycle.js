@@ -6,7 +6,7 @@ export let session = 0;
  * page without another event.
  */
 export const leaveListeners = new Set();
-/** Each is called when the page is shown again, or restored from the browser's back/forward cache. */
+/** Each is called when the page is shown again or gets the focus, or is restored from the browser's back/forward cache. */
 export const returnListeners = new Set();
 /** Any request of Turbo or htmx may have signed the visitor in or out. */
 const swapEvents = [
@@ -23,6 +23,7 @@ export function followLifecycle() {
     for (const name of swapEvents)
         document.addEventListener(name, nextSession, { capture: true });
     document.addEventListener("visibilitychange", onVisibilityChange);
+    document.defaultView?.addEventListener("focus", onReturn);
     document.defaultView?.addEventListener("pagehide", onPageHide);
     document.defaultView?.addEventListener("pageshow", onPageShow);
 }
@@ -35,7 +36,10 @@ function onVisibilityChange() {
             listener("hidden");
         return;
     }
-    nextSession(); // the visitor may have signed out in another tab
+    onReturn();
+}
+function onReturn() {
+    nextSession(); // the visitor may have signed out in another tab or window
     for (const listener of returnListeners)
         listener("shown");
 }

@@ -23,6 +23,8 @@ export declare class Page implements Host {
     appeared(entry: Entry): void;
     clicked({ item }: Entry, counters: string[], time: number): void;
     wrote({ item }: Entry): void;
+    /** Takes a token that was just fetched, and reads everything again if its user has changed. */
+    readonly noticeUser: (token: string | undefined) => void;
     close(): void;
     /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */
     orPublic<T>(request: (client: Client) => Promise<T>, visitor?: Client): Promise<T>;

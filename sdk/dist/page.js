@@ -5,7 +5,7 @@ import { Mistakes } from "./mistakes.js";
 import { asError, backoff, fold, foldKeys, keyOf, LikeError, maxItems, } from "./protocol.js";
 import { openChannel } from "./runtime.js";
 import { Stream } from "./stream.js";
-import { userOf } from "./token.js";
+import { expireTokens, userOf } from "./token.js";
 /** How long buttons are gathered into one request. */
 const gather = 20;
 /** How often locked items are read again. The stream does not report locks. */
@@ -39,6 +39,8 @@ export class Page {
     #windows = openChannel("likectl");
     /** Who made the last click in this window, if that is known. */
     #user;
+    /** Whose reactions the entries have, if that is known. */
+    #reader;
     #timer;
     #lockTimer;
     /** The entries whose read is repeated after a pause. */
@@ -108,6 +110,7 @@ export class Page {
             this.#schedule(gather);
     }
     clicked({ item }, counters, time) {
+        expireTokens();
         this.#user = userOf(this.client[lastToken]);
         if (this.signedIn)
             this.#windows?.postMessage({ item, click: { user: this.#user, counters, time } });
@@ -117,6 +120,15 @@ export class Page {
         if (!this.signedIn)
             this.#loadAll(); // the token function has a valid token by now
     }
+    /** Takes a token that was just fetched, and reads everything again if its user has changed. */
+    noticeUser = (token) => {
+        const before = this.#reader;
+        this.#reader = userOf(token);
+        if (this.#reader === before || this.signedIn === undefined)
+            return;
+        this.#loadAll();
+        this.#stream.renew();
+    };
     close() {
         this.#entries.clear();
         this.#stream.close();
@@ -173,6 +185,8 @@ export class Page {
         try {
             const answer = await this.orPublic((client) => client.reactions(items, counters, { lenient: true, likers }));
             [this.groups, this.weights] = [foldKeys(answer.groups), foldKeys(answer.weights ?? {})];
+            if (this.client[lastToken])
+                this.noticeUser(this.client[lastToken]);
             this.#setSignedIn(answer.mine !== undefined || answer.mine_unknown !== undefined);
             this.#setReadError(undefined);
             for (const counter of counters)

@@ -3,6 +3,11 @@ import { session } from "./lifecycle.js";
 import { fetchUncached, withTimeout } from "./runtime.js";
 /** How long a token is reused. Its own expiry is not read, because the visitor's clock may be wrong. */
 const reuse = 60_000;
+let clicks = 0;
+/** Ends the reuse of fetched tokens. No event tells of a sign-in in another window, so each click asks again. */
+export function expireTokens() {
+    clicks++;
+}
 export async function resolveToken(token) {
     const text = await (typeof token === "function" ? token() : token);
     if (text && typeof text !== "string")
@@ -36,16 +41,17 @@ async function fetchToken(url, signal) {
         throw new Error(`tokenUrl ${url} must return the token alone, as text`);
     return text || undefined;
 }
-/** Returns a function that gets the visitor's token from a route of your backend, and reuses it for up to a minute. */
+/** Returns a function that gets the visitor's token from a route of your backend, and reuses it for reads and views. */
 export function tokenFrom(url) {
     let token;
     let fetched = 0;
-    let fetchedIn = session;
+    let fetchedIn = 0;
     return () => {
-        if (fetchedIn !== session || Math.abs(Date.now() - fetched) >= reuse) {
+        const turn = session + clicks;
+        if (fetchedIn !== turn || Math.abs(Date.now() - fetched) >= reuse) {
             token = withTimeout((signal) => fetchToken(url, signal));
             fetched = Date.now();
-            fetchedIn = session;
+            fetchedIn = turn;
             token.catch(() => {
                 fetched = 0;
             });

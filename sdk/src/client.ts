@@ -50,7 +50,7 @@ import {
 } from "./protocol.js";
 import { request } from "./request.js";
 import { Stream } from "./stream.js";
-import { resolveToken } from "./token.js";
+import { expireTokens, resolveToken } from "./token.js";
 import { minVersion, reactionsIncluding, tokensIn, Versions } from "./versions.js";
 import { sendViews, viewsQuery } from "./viewbatch.js";
 
@@ -98,6 +98,7 @@ export class Client {
   /** Likes or unlikes an item. */
   async set(item: Item, on: boolean, counter = "likes"): Promise<Reacted> {
     if (isPromise(on)) throw wrong("on", "true or false", on);
+    expireTokens();
     return this[setWith](itemOf(item), on, textOf(counter, "counter"), await this.token());
   }
 

@@ -28,6 +28,7 @@ export interface Host {
   /** Called with the counters that a click decides. */
   clicked(entry: Entry, counters: string[], time: number): void;
   wrote(entry: Entry): void;
+  noticeUser(token: string | undefined): void;
 }
 
 interface Click {
@@ -298,6 +299,7 @@ export class Entry {
     try {
       await this.#flushed;
       const token = this.#flushToken ?? (await this.host.client.token());
+      this.host.noticeUser(token);
       if (dropped()) return;
       if (!token && !this.host.signedIn) throw new LikeError(401, "unauthorized", "Sign in first.");
       write.sentWith = token;

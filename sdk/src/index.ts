@@ -60,9 +60,13 @@ export function configure(options: { url: string; token?: Token; tokenUrl?: stri
   return client;
 }
 
-/** A restored page drops the previous visitor's state. A page that is shown again gets a token ready for the next click. */
+/** A restored page drops the previous visitor's state. A page that is shown again asks who is signed in. */
 function recheckVisitor(how: "shown" | "restored") {
   if (!page) return;
   if (how === "restored") replacePage(new Page(page.client));
-  else page.client.token().catch(() => {}); // the next request reports it
+  else
+    page.client
+      .token()
+      .then(page.noticeUser)
+      .catch(() => {}); // the next request reports it
 }

@@ -9,7 +9,7 @@ export let session = 0;
  */
 export const leaveListeners = new Set<(how: "hidden" | "left") => void>();
 
-/** Each is called when the page is shown again, or restored from the browser's back/forward cache. */
+/** Each is called when the page is shown again or gets the focus, or is restored from the browser's back/forward cache. */
 export const returnListeners = new Set<(how: "shown" | "restored") => void>();
 
 /** Any request of Turbo or htmx may have signed the visitor in or out. */
@@ -26,6 +26,7 @@ export function followLifecycle() {
   if (!globalThis.document) return;
   for (const name of swapEvents) document.addEventListener(name, nextSession, { capture: true });
   document.addEventListener("visibilitychange", onVisibilityChange);
+  document.defaultView?.addEventListener("focus", onReturn);
   document.defaultView?.addEventListener("pagehide", onPageHide);
   document.defaultView?.addEventListener("pageshow", onPageShow);
 }
@@ -39,7 +40,11 @@ function onVisibilityChange() {
     for (const listener of leaveListeners) listener("hidden");
     return;
   }
-  nextSession(); // the visitor may have signed out in another tab
+  onReturn();
+}
+
+function onReturn() {
+  nextSession(); // the visitor may have signed out in another tab or window
   for (const listener of returnListeners) listener("shown");
 }
 

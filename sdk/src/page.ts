@@ -16,7 +16,7 @@ import {
 } from "./protocol.js";
 import { openChannel } from "./runtime.js";
 import { Stream } from "./stream.js";
-import { userOf } from "./token.js";
+import { expireTokens, userOf } from "./token.js";
 
 /** How long buttons are gathered into one request. */
 const gather = 20;
@@ -61,6 +61,8 @@ export class Page implements Host {
   readonly #windows = openChannel("likectl");
   /** Who made the last click in this window, if that is known. */
   #user: string | undefined;
+  /** Whose reactions the entries have, if that is known. */
+  #reader: string | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #lockTimer: ReturnType<typeof setTimeout> | undefined;
   /** The entries whose read is repeated after a pause. */
@@ -130,6 +132,7 @@ export class Page implements Host {
   }
 
   clicked({ item }: Entry, counters: string[], time: number) {
+    expireTokens();
     this.#user = userOf(this.client[lastToken]);
     if (this.signedIn) this.#windows?.postMessage({ item, click: { user: this.#user, counters, time } });
   }
@@ -138,6 +141,16 @@ export class Page implements Host {
     this.#windows?.postMessage({ item, version: this.client.version(item) });
     if (!this.signedIn) this.#loadAll(); // the token function has a valid token by now
   }
+
+  /** Takes a token that was just fetched, and reads everything again if its user has changed. */
+  readonly noticeUser = (token: string | undefined) => {
+    const before = this.#reader;
+    this.#reader = userOf(token);
+    if (this.#reader === before || this.signedIn === undefined) return;
+
+    this.#loadAll();
+    this.#stream.renew();
+  };
 
   close() {
     this.#entries.clear();
@@ -195,6 +208,7 @@ export class Page implements Host {
     try {
       const answer = await this.orPublic((client) => client.reactions(items, counters, { lenient: true, likers }));
       [this.groups, this.weights] = [foldKeys(answer.groups), foldKeys(answer.weights ?? {})];
+      if (this.client[lastToken]) this.noticeUser(this.client[lastToken]);
       this.#setSignedIn(answer.mine !== undefined || answer.mine_unknown !== undefined);
       this.#setReadError(undefined);
       for (const counter of counters) this.#accepted.add(counter);

@@ -6,6 +6,13 @@ import { fetchUncached, withTimeout } from "./runtime.js";
 /** How long a token is reused. Its own expiry is not read, because the visitor's clock may be wrong. */
 const reuse = 60_000;
 
+let clicks = 0;
+
+/** Ends the reuse of fetched tokens. No event tells of a sign-in in another window, so each click asks again. */
+export function expireTokens() {
+  clicks++;
+}
+
 export async function resolveToken(token: Token): Promise<string | undefined> {
   const text: unknown = await (typeof token === "function" ? token() : token);
   if (text && typeof text !== "string") throw new TypeError(wrong("token", "a string", text).message);
@@ -38,16 +45,17 @@ async function fetchToken(url: string, signal: AbortSignal): Promise<string | un
   return text || undefined;
 }
 
-/** Returns a function that gets the visitor's token from a route of your backend, and reuses it for up to a minute. */
+/** Returns a function that gets the visitor's token from a route of your backend, and reuses it for reads and views. */
 export function tokenFrom(url: string): () => Promise<string | undefined> {
   let token: Promise<string | undefined>;
   let fetched = 0;
-  let fetchedIn = session;
+  let fetchedIn = 0;
   return () => {
-    if (fetchedIn !== session || Math.abs(Date.now() - fetched) >= reuse) {
+    const turn = session + clicks;
+    if (fetchedIn !== turn || Math.abs(Date.now() - fetched) >= reuse) {
       token = withTimeout((signal) => fetchToken(url, signal));
       fetched = Date.now();
-      fetchedIn = session;
+      fetchedIn = turn;
       token.catch(() => {
         fetched = 0;
       });

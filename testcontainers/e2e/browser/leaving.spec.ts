@@ -266,3 +266,32 @@ test("a page that is shown again keeps the last click, and asks who is signed in
   await site.stores("bob", "likes");
   await site.stores("ann", "down");
 });
+
+test("a click acts for the user who has signed in or out in another window", async ({ site }) => {
+  await site.likes.like("ann", item, "up");
+  await site.open();
+  site.user = "bob";
+  await site.click();
+  await site.stores("bob", "likes");
+  await site.stores("ann", "up");
+  await site.shows("up", "ariaPressed", "false");
+
+  site.user = "";
+  await site.click("public");
+  await site.shows("public", "nextSibling.textContent", "Sign in first.");
+  await site.shows("likes", "textContent", "");
+
+  site.user = "ann";
+  await site.click("public");
+  await site.shows("up", "ariaPressed", "true");
+  await site.shows("public", "ariaPressed", "true");
+  await site.shows("public", "nextSibling.textContent", "");
+});
+
+test("a window that gets the focus shows the current user's reactions", async ({ site }) => {
+  await site.likes.like("bob", item);
+  await site.open();
+  site.user = "bob";
+  await site.run(`dispatchEvent(new Event("focus"))`);
+  await site.shows("likes", "ariaPressed", "true");
+});
