@@ -2,6 +2,7 @@ import { lastToken, setWith } from "./client.js";
 import { leaveListeners } from "./lifecycle.js";
 import { Mine } from "./mine.js";
 import { asError, backoff, LikeError } from "./protocol.js";
+import { markUnsettled } from "./unsettled.js";
 /** How long live counts may lack a write without saying so: the longest lag that a tier allows, and two messages. */
 const lag = 4000;
 const attempts = 3;
@@ -305,6 +306,7 @@ export class Entry {
     }
     #leave = (how) => {
         this.#flush();
+        markUnsettled(this.item);
         if (how === "left")
             this.#wanted.clear(); // the page may be restored much later, and for another user
     };

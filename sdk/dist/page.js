@@ -6,10 +6,11 @@ import { asError, backoff, fold, foldKeys, keyOf, LikeError, maxItems, } from ".
 import { openChannel } from "./runtime.js";
 import { Stream } from "./stream.js";
 import { expireTokens, userOf } from "./token.js";
+import { unsettledKeys } from "./unsettled.js";
 /** How long buttons are gathered into one request. */
 const gather = 20;
-/** How often locked items are read again. The stream does not report locks. */
-const lockPoll = 4000;
+/** How often locked and unsettled items are read again. The stream reports neither locks nor own reactions. */
+const poll = 4000;
 /** A test DOM that is not visual calls itself hidden too. */
 const isHidden = () => document.hidden && String(document.visibilityState) !== "prerender";
 const isOnScreen = (entry) => [...entry.views].some((view) => view.onScreen);
@@ -42,7 +43,7 @@ export class Page {
     /** Whose reactions the entries have, if that is known. */
     #reader;
     #timer;
-    #lockTimer;
+    #pollTimer;
     /** The entries whose read is repeated after a pause. */
     #retries = new Set();
     #failures = 0;
@@ -195,7 +196,7 @@ export class Page {
             if (this.tokenError?.temporary)
                 again = entries;
             this.#watch();
-            this.#pollLocks();
+            this.#poll();
         }
         catch (cause) {
             const error = asError(cause);
@@ -222,21 +223,23 @@ export class Page {
             }
         }, backoff(this.#failures));
     }
-    #locked() {
-        return [...this.#entries.values()].filter((entry) => entry.locked && entry.state === "ready");
+    #polled() {
+        const unsettled = unsettledKeys();
+        const ready = [...this.#entries.values()].filter((entry) => entry.state === "ready");
+        return ready.filter((entry) => entry.locked || unsettled.has(keyOf(entry.item)));
     }
-    #pollLocks() {
-        if (!this.signedIn || this.#locked().length === 0)
+    #poll() {
+        if (!this.signedIn || this.#polled().length === 0)
             return;
-        this.#lockTimer ??= setTimeout(() => {
-            this.#lockTimer = undefined;
-            this.#pollLocks();
+        this.#pollTimer ??= setTimeout(() => {
+            this.#pollTimer = undefined;
+            this.#poll();
             if (document.hidden)
                 return;
-            for (const entry of this.#locked())
+            for (const entry of this.#polled())
                 if (!this.#retries.has(entry))
                     this.load(entry);
-        }, lockPoll);
+        }, poll);
     }
     /** Keeps the first of a run of equal errors, so that it is reported once. */
     #setReadError(error) {
@@ -301,8 +304,11 @@ export class Page {
             this.#stream.watch(items, counters);
     };
     #update({ counts, errors, stale = false }) {
+        const unsettled = unsettledKeys();
         for (const entry of this.#watched) {
             const key = keyOf(entry.item);
+            if (counts[key] && unsettled.has(key))
+                this.load(entry); // the change may be the visitor's own
             if (errors?.[key]?.error === "not_found")
                 entry.unavailable();
             else if (errors?.[key] || counts[key])

@@ -2,6 +2,7 @@ import { type Client, lastToken, setWith } from "./client.js";
 import { leaveListeners } from "./lifecycle.js";
 import { Mine } from "./mine.js";
 import { asError, backoff, type Counts, type Item, LikeError, type Reacted } from "./protocol.js";
+import { markUnsettled } from "./unsettled.js";
 
 /** How long live counts may lack a write without saying so: the longest lag that a tier allows, and two messages. */
 const lag = 4000;
@@ -342,6 +343,7 @@ export class Entry {
 
   readonly #leave = (how: "hidden" | "left") => {
     this.#flush();
+    markUnsettled(this.item);
     if (how === "left") this.#wanted.clear(); // the page may be restored much later, and for another user
   };
 

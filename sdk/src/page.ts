@@ -17,11 +17,12 @@ import {
 import { openChannel } from "./runtime.js";
 import { Stream } from "./stream.js";
 import { expireTokens, userOf } from "./token.js";
+import { unsettledKeys } from "./unsettled.js";
 
 /** How long buttons are gathered into one request. */
 const gather = 20;
-/** How often locked items are read again. The stream does not report locks. */
-const lockPoll = 4000;
+/** How often locked and unsettled items are read again. The stream reports neither locks nor own reactions. */
+const poll = 4000;
 
 /** Tells other windows of a click when it is made, and of its write when that is confirmed. They may have other users. */
 interface News {
@@ -64,7 +65,7 @@ export class Page implements Host {
   /** Whose reactions the entries have, if that is known. */
   #reader: string | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
-  #lockTimer: ReturnType<typeof setTimeout> | undefined;
+  #pollTimer: ReturnType<typeof setTimeout> | undefined;
   /** The entries whose read is repeated after a pause. */
   readonly #retries = new Set<Entry>();
   #failures = 0;
@@ -217,7 +218,7 @@ export class Page implements Host {
       );
       if (this.tokenError?.temporary) again = entries;
       this.#watch();
-      this.#pollLocks();
+      this.#poll();
     } catch (cause) {
       const error = asError(cause);
       if (error.status === 400 && error.code !== "unknown") {
@@ -242,18 +243,20 @@ export class Page implements Host {
     }, backoff(this.#failures));
   }
 
-  #locked(): Entry[] {
-    return [...this.#entries.values()].filter((entry) => entry.locked && entry.state === "ready");
+  #polled(): Entry[] {
+    const unsettled = unsettledKeys();
+    const ready = [...this.#entries.values()].filter((entry) => entry.state === "ready");
+    return ready.filter((entry) => entry.locked || unsettled.has(keyOf(entry.item)));
   }
 
-  #pollLocks() {
-    if (!this.signedIn || this.#locked().length === 0) return;
-    this.#lockTimer ??= setTimeout(() => {
-      this.#lockTimer = undefined;
-      this.#pollLocks();
+  #poll() {
+    if (!this.signedIn || this.#polled().length === 0) return;
+    this.#pollTimer ??= setTimeout(() => {
+      this.#pollTimer = undefined;
+      this.#poll();
       if (document.hidden) return;
-      for (const entry of this.#locked()) if (!this.#retries.has(entry)) this.load(entry);
-    }, lockPoll);
+      for (const entry of this.#polled()) if (!this.#retries.has(entry)) this.load(entry);
+    }, poll);
   }
 
   /** Keeps the first of a run of equal errors, so that it is reported once. */
@@ -311,8 +314,10 @@ export class Page implements Host {
   };
 
   #update({ counts, errors, stale = false }: Update) {
+    const unsettled = unsettledKeys();
     for (const entry of this.#watched) {
       const key = keyOf(entry.item);
+      if (counts[key] && unsettled.has(key)) this.load(entry); // the change may be the visitor's own
       if (errors?.[key]?.error === "not_found") entry.unavailable();
       else if (errors?.[key] || counts[key]) entry.live(counts[key] && foldKeys(counts[key]));
       entry.setStale(stale);

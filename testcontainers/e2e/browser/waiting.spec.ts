@@ -1,4 +1,5 @@
 import { expect, type Page } from "@playwright/test";
+import { Line } from "./line";
 import { test } from "./server";
 
 const firstPost = (page: Page) => page.getByRole("article").first();
@@ -60,6 +61,26 @@ test("buttons whose first read fails say so, until it succeeds", async ({ page, 
   await page.unrouteAll();
   await expect(button(page, "Like 0")).toBeEnabled();
   await expect(messages(page)).toHaveCount(0);
+});
+
+test("a page that is reloaded while it saves ends with the stored state", async ({ page, serve }) => {
+  const server = await serve(["--demo"]);
+  const line = await new Line(server.url).listen();
+  await page.goto(`${line.url}/demo?visitor=1`);
+  await expect(button(page, "Like 0")).toBeEnabled();
+
+  line.keepNextWrite = { data: [], hungUp: false };
+  await button(page, "Like").click();
+  await expect(messages(page)).toHaveText(["Saving…"]);
+
+  // The new page's read overtakes the write that the old one sends as it leaves.
+  const last = { data: [], hungUp: false };
+  line.keepNextWrite = last;
+  await page.reload();
+  await expect(button(page, "Like 0")).toBeEnabled();
+  await expect.poll(() => last.data.length).toBeGreaterThan(0);
+  await line.deliver(last);
+  await expect(button(page, "Like 1")).toHaveAttribute("aria-pressed", "true");
 });
 
 test("a superseded click shows the stored state, and is not sent again", async ({ page, serve }) => {
