@@ -1,5 +1,4 @@
 import { ItemElement } from "./element.js";
-import type { LikeError } from "./protocol.js";
 /** `<like-button item-type="post" item-id="42">` toggles a like or another reaction. */
 export declare class LikeButton extends ItemElement {
     #private;
@@ -7,5 +6,6 @@ export declare class LikeButton extends ItemElement {
     /** The name for screen readers. */
     label: string;
     constructor();
-    protected show(count: number | undefined, error: LikeError | undefined): void;
+    protected appeared(): void;
+    protected show(count: number | undefined): void;
 }

@@ -1,5 +1,8 @@
+import { page } from "./current.js";
 import { ItemElement, part, reflect, sheet } from "./element.js";
+import { Message, messageStyle } from "./message.js";
 import { formatsFor } from "./numbers.js";
+import { LikeError } from "./protocol.js";
 const style = sheet(`
 button { display: inline-flex; align-items: center; gap: .4em; min-height: 2.25em; padding: 0 .85em; font: inherit;
   color: inherit; background: none; border: 1px solid #8888; border-radius: 2em; cursor: pointer }
@@ -15,11 +18,7 @@ button[aria-pressed=mixed] { border-style: dashed; border-color: currentColor }
   button[aria-pressed=true] { forced-color-adjust: none; color: HighlightText; background: Highlight; outline-color: CanvasText }
 }
 [part~=pending] svg { fill-opacity: .3 }
-:host { position: relative }
-[part=status] { position: absolute; inset: 100% -.2em auto; z-index: 1; font-size: .7em; line-height: 1.2;
-  text-align: center; color: CanvasText; background: Canvas }
-[part=status][title=""] { pointer-events: none }
-`);
+${messageStyle}`);
 const messages = {
     400: "This button is not set up correctly.",
     401: "Sign in first.",
@@ -29,10 +28,13 @@ const messages = {
 };
 /** Finds the limits that other visitors may have used up, in the message of a 429. */
 const sharedLimit = /\blimit (item|ip|device)\b/;
-function messageFor({ status, message }) {
+const retryMessage = "Not saved. Try again.";
+function messageFor({ status, message }, locked) {
+    if (status === 403 && locked)
+        return "This is locked.";
     if (status === 429 && sharedLimit.test(message))
         return "It is busy right now. Try again later.";
-    return messages[status] ?? "Not saved. Try again.";
+    return messages[status] ?? retryMessage;
 }
 function heart() {
     const create = (name) => document.createElementNS("http://www.w3.org/2000/svg", name);
@@ -48,27 +50,57 @@ const isContent = (node) => node instanceof Element || (node instanceof Text && 
 export class LikeButton extends ItemElement {
     static observedAttributes = reflect(this, { counter: "likes", label: "Like" });
     #button = part("button", "button");
-    #status = part("span", "status");
+    #message = new Message(this); // counts are not announced: a busy page would never stop talking
     #heart = heart();
+    /** Why the last click did nothing. */
+    #refusal;
     constructor() {
         super(style());
         this.#button.type = "button";
         this.#button.append(this.#heart, document.createElement("slot"), this.number);
         this.#button.addEventListener("click", (event) => {
             event.preventDefault(); // a link around the button is not followed
-            if (this.#enabled)
-                this.entry?.toggle(this.counterName);
+            this.#press();
+        });
+        this.#message.element.addEventListener("click", (event) => {
+            event.preventDefault();
+            if (this.#message.element.textContent === retryMessage)
+                this.entry?.retry(this.counterName);
+            else
+                this.#message.dismiss();
         });
         this.addEventListener("click", (event) => {
             // htmx and some routers follow a link even after preventDefault.
             if (event.defaultPrevented && this.closest("a[href]"))
                 event.stopPropagation();
         });
-        this.#status.setAttribute("role", "status"); // counts are not announced: a busy page would never stop talking
-        this.shadowRoot?.append(this.#button, this.#status);
+        this.shadowRoot?.append(this.#button, this.#message.element);
         new MutationObserver(() => this.render()).observe(this, { childList: true, characterData: true, subtree: true });
     }
-    show(count, error) {
+    appeared() {
+        super.appeared();
+        if (this.#message.element.textContent)
+            this.render();
+    }
+    #press() {
+        this.#message.show(""); // the same answer is shown and announced again
+        if (this.#enabled)
+            return this.entry?.toggle(this.counterName);
+        this.#refusal = this.#obstacle();
+        this.report(this.#refusal);
+        this.render();
+        if (this.entry)
+            page?.load(this.entry); // the item may have been opened since
+    }
+    /** Why the button is disabled. Undefined while it loads. */
+    #obstacle() {
+        if (this.mistake)
+            return this.mistake;
+        if (this.entry?.state === "unavailable")
+            return new LikeError(404, "not_found", "the item is not available");
+        return this.entry?.locked ? new LikeError(403, "refused", "the item is locked") : undefined;
+    }
+    show(count) {
         this.#heart.style.display = [...this.childNodes].some(isContent) ? "none" : "";
         const pressed = this.entry ? this.entry.isOn(this.counterName) : false;
         const locked = this.entry?.locked;
@@ -83,16 +115,16 @@ export class LikeButton extends ItemElement {
         };
         for (const [name, value] of Object.entries(attributes))
             this.#button.setAttribute(name, value);
-        const message = pending ? "Saving…" : this.#explain(error);
-        if (this.#status.textContent !== message)
-            this.#status.textContent = message; // or it is announced again
-        this.#status.title = error?.status === 400 ? error.message : "";
+        this.#showMessage(pending);
     }
-    #explain(error) {
-        if (!error)
-            return "";
-        const unread = this.entry?.state === "loading" && !this.mistake;
-        return unread ? "Not available." : messageFor(error);
+    /** Only a click gets a message. A page in an outage would otherwise be covered with them. */
+    #showMessage(pending) {
+        if (this.#enabled || this.#refusal?.status !== this.#obstacle()?.status)
+            this.#refusal = undefined;
+        const error = this.#refusal ?? this.entry?.failure(this.counterName);
+        const explanation = error && this.wantsMessage(error) ? messageFor(error, this.entry?.locked) : "";
+        this.#message.show(pending ? "Saving…" : explanation);
+        this.#message.element.title = this.mistake?.message ?? (error?.status === 400 ? error.message : "");
     }
     /** The name for screen readers. A symbol such as ▲ says less than the counter's name. */
     get #name() {
@@ -105,6 +137,6 @@ export class LikeButton extends ItemElement {
     }
     get #enabled() {
         const { entry } = this;
-        return entry?.state === "ready" && !this.mistake && (!entry.locked || entry.isOn(this.counterName) === true);
+        return entry?.takesClicks === true && !this.mistake && (!entry.locked || entry.isOn(this.counterName) === true);
     }
 }

@@ -29,10 +29,12 @@ export declare abstract class ItemElement extends Base implements View {
     disconnectedCallback(): void;
     attributeChangedCallback(_name: string, before: string | null, now: string | null): void;
     render(): void;
-    protected abstract show(count: number | undefined, error: LikeError | undefined): void;
+    protected abstract show(count: number | undefined): void;
     /** Why the server refuses this element's attributes. */
     protected get mistake(): LikeError | undefined;
     /** Dispatches `like-error`, once for each error. */
     protected report(error: LikeError | undefined): void;
+    /** Whether an error was dispatched, and no listener has shown a message of its own. */
+    protected wantsMessage(error: LikeError): boolean;
 }
 export {};

@@ -95,10 +95,10 @@ export class ItemElement extends Base {
         // A listener may attach the element anew, so the state is read after the events.
         this.report(page?.tokenError);
         this.report(page?.readError);
-        this.report(this.#error);
-        const [count, error] = [this.entry?.count(this.counterName), this.#error];
+        this.report(this.mistake ?? this.entry?.failure(this.counterName));
+        const count = this.entry?.count(this.counterName);
         this.#showNumber(count);
-        this.show(count, error && this.#reported.get(error) ? error : undefined);
+        this.show(count);
     }
     /** Shows a count in its short form, with the exact one as a tooltip. */
     #showNumber(count) {
@@ -123,9 +123,9 @@ export class ItemElement extends Base {
         const event = new CustomEvent("like-error", { detail: error, bubbles: true, composed: true, cancelable: true });
         this.#reported.set(error, this.dispatchEvent(event));
     }
-    get #error() {
-        const unread = this.entry?.state === "loading" ? page?.readError : undefined;
-        return this.mistake ?? this.entry?.failure(this.counterName) ?? unread;
+    /** Whether an error was dispatched, and no listener has shown a message of its own. */
+    wantsMessage(error) {
+        return this.#reported.get(error) === true;
     }
     #attach = () => {
         this.#detach();

@@ -14,6 +14,7 @@ export interface Host {
     readonly groups: Record<string, string>;
     readonly weights: Record<string, number>;
     readonly signedIn: boolean | undefined;
+    readonly readError: LikeError | undefined;
     load(entry: Entry): void;
     /** Called with the counters that a click decides. */
     clicked(entry: Entry, counters: string[], time: number): void;
@@ -33,6 +34,8 @@ export declare class Entry {
     locked: boolean;
     constructor(item: Item, host: Host);
     get sending(): boolean;
+    /** After a failed first read, a click sets the reaction, whatever is stored, and the item is read again. */
+    get takesClicks(): boolean;
     /** Whether an outage hides some of the visitor's own reactions. */
     get mineUnknown(): boolean;
     /** The most likers that a view shows. */
@@ -58,6 +61,8 @@ export declare class Entry {
     setStale(stale: boolean): void;
     unavailable(): void;
     toggle(counter: string): void;
+    /** Repeats a failed click. Toggling would not, if that click took back an unconfirmed one. */
+    retry(counter: string): void;
     /** Gives up the unconfirmed clicks that a later one in another window has replaced. A retry would undo that one. */
     clickedElsewhere(counters: string[], time: number): void;
     /** Keeps live counts back until they can be expected to include a write. */

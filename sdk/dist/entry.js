@@ -58,6 +58,10 @@ export class Entry {
     get sending() {
         return this.#sending;
     }
+    /** After a failed first read, a click sets the reaction, whatever is stored, and the item is read again. */
+    get takesClicks() {
+        return this.state === "ready" || (this.state === "loading" && this.host.readError !== undefined);
+    }
     /** Whether an outage hides some of the visitor's own reactions. */
     get mineUnknown() {
         return !this.#mine.complete;
@@ -133,7 +137,17 @@ export class Entry {
         this.render();
     }
     toggle(counter) {
-        const on = !this.isOn(counter);
+        this.#click(counter, !this.isOn(counter));
+    }
+    /** Repeats a failed click. Toggling would not, if that click took back an unconfirmed one. */
+    retry(counter) {
+        const failed = this.#failures.get(counter);
+        if (!failed)
+            return;
+        this.#unsure.add(counter);
+        this.#click(counter, failed.on);
+    }
+    #click(counter, on) {
         if (on && this.locked)
             return;
         const group = [...this.#rivals(counter), counter];
@@ -231,8 +245,9 @@ export class Entry {
         this.writes++;
         this.hold();
         this.render();
-        if (doubt || this.#likersChanged)
-            this.host.load(this); // a failed write may have been applied all the same
+        // A failed write may have been applied all the same.
+        if (doubt || this.#likersChanged || this.state === "loading")
+            this.host.load(this);
     }
     #showOverdue = () => {
         this.#overdue = true;

@@ -247,6 +247,9 @@ export class Page {
             return;
         if (error)
             console.error("likectl:", error.message);
+        else
+            for (const entry of this.#retries)
+                this.load(entry); // the outage is over
         this.readError = error;
         for (const entry of this.#entries.values())
             entry.render();

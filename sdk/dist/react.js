@@ -105,7 +105,7 @@ export function useReactions(type, ids, counters, options = {}) {
             signedOut,
             error: errors.find(Boolean) ?? (mineUnknown ? outage : undefined),
             toggle(counter) {
-                if (live?.state === "ready")
+                if (live?.takesClicks)
                     live.toggle(fold(textOf(counter, "counter")));
             },
         };

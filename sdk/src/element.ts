@@ -108,10 +108,10 @@ export abstract class ItemElement extends Base implements View {
     // A listener may attach the element anew, so the state is read after the events.
     this.report(page?.tokenError);
     this.report(page?.readError);
-    this.report(this.#error);
-    const [count, error] = [this.entry?.count(this.counterName), this.#error];
+    this.report(this.mistake ?? this.entry?.failure(this.counterName));
+    const count = this.entry?.count(this.counterName);
     this.#showNumber(count);
-    this.show(count, error && this.#reported.get(error) ? error : undefined);
+    this.show(count);
   }
 
   /** Shows a count in its short form, with the exact one as a tooltip. */
@@ -124,7 +124,7 @@ export abstract class ItemElement extends Base implements View {
     else this.number.title = full;
   }
 
-  protected abstract show(count: number | undefined, error: LikeError | undefined): void;
+  protected abstract show(count: number | undefined): void;
 
   /** Why the server refuses this element's attributes. */
   protected get mistake(): LikeError | undefined {
@@ -139,9 +139,9 @@ export abstract class ItemElement extends Base implements View {
     this.#reported.set(error, this.dispatchEvent(event));
   }
 
-  get #error(): LikeError | undefined {
-    const unread = this.entry?.state === "loading" ? page?.readError : undefined;
-    return this.mistake ?? this.entry?.failure(this.counterName) ?? unread;
+  /** Whether an error was dispatched, and no listener has shown a message of its own. */
+  protected wantsMessage(error: LikeError): boolean {
+    return this.#reported.get(error) === true;
   }
 
   readonly #attach = () => {

@@ -25,6 +25,7 @@ export interface Host {
   readonly groups: Record<string, string>;
   readonly weights: Record<string, number>;
   readonly signedIn: boolean | undefined;
+  readonly readError: LikeError | undefined;
   load(entry: Entry): void;
   /** Called with the counters that a click decides. */
   clicked(entry: Entry, counters: string[], time: number): void;
@@ -97,6 +98,11 @@ export class Entry {
 
   get sending(): boolean {
     return this.#sending;
+  }
+
+  /** After a failed first read, a click sets the reaction, whatever is stored, and the item is read again. */
+  get takesClicks(): boolean {
+    return this.state === "ready" || (this.state === "loading" && this.host.readError !== undefined);
   }
 
   /** Whether an outage hides some of the visitor's own reactions. */
@@ -181,7 +187,19 @@ export class Entry {
   }
 
   toggle(counter: string) {
-    const on = !this.isOn(counter);
+    this.#click(counter, !this.isOn(counter));
+  }
+
+  /** Repeats a failed click. Toggling would not, if that click took back an unconfirmed one. */
+  retry(counter: string) {
+    const failed = this.#failures.get(counter);
+    if (!failed) return;
+
+    this.#unsure.add(counter);
+    this.#click(counter, failed.on);
+  }
+
+  #click(counter: string, on: boolean) {
     if (on && this.locked) return;
 
     const group = [...this.#rivals(counter), counter];
@@ -276,7 +294,8 @@ export class Entry {
     this.writes++;
     this.hold();
     this.render();
-    if (doubt || this.#likersChanged) this.host.load(this); // a failed write may have been applied all the same
+    // A failed write may have been applied all the same.
+    if (doubt || this.#likersChanged || this.state === "loading") this.host.load(this);
   }
 
   readonly #showOverdue = () => {

@@ -263,6 +263,7 @@ export class Page implements Host {
   #setReadError(error: LikeError | undefined) {
     if (error?.code === this.readError?.code) return;
     if (error) console.error("likectl:", error.message);
+    else for (const entry of this.#retries) this.load(entry); // the outage is over
     this.readError = error;
     for (const entry of this.#entries.values()) entry.render();
   }

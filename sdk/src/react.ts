@@ -176,7 +176,7 @@ export function useReactions<const Counter extends string>(
       signedOut,
       error: errors.find(Boolean) ?? (mineUnknown ? outage : undefined),
       toggle(counter) {
-        if (live?.state === "ready") live.toggle(fold(textOf(counter, "counter")));
+        if (live?.takesClicks) live.toggle(fold(textOf(counter, "counter")));
       },
     };
   });

@@ -97,6 +97,8 @@ test("a mistake disables only its own button", async ({ page, api }) => {
   expect(await page.evaluate("errors")).toEqual(wrong.map(() => "invalid"));
   await api.like(1);
   await shows(page, 1);
+  await page.getByRole("button").first().click({ force: true });
+  await expect(page.getByRole("status").first()).toHaveText("This button is not set up correctly.");
   await page.evaluate(`b.counter = "likes"`);
   await expect(page.getByRole("button").first()).toBeEnabled();
   await expect(page.getByRole("status").first()).toBeEmpty();

@@ -52,14 +52,23 @@ test("a later vote removes the message of a failed one", async ({ page, serve })
   await expect(messages(page)).toHaveCount(0);
 });
 
-test("buttons whose first read fails say so, until it succeeds", async ({ page, serve }) => {
+test("after a failed first read, a click counts and loads all buttons", async ({ page, serve }) => {
   const server = await serve(["--demo"]);
-  await page.route("**/v1/reactions", (route) => route.abort());
+  await page.clock.install();
+  await page.route("**/v1/**", (route) => route.abort());
   await page.goto(`${server.url}/demo?visitor=1`);
-  await expect(messages(page)).toHaveText(Array(5).fill("Not available."));
+  await button(page, "Like").click();
+  await expect(messages(page)).toHaveText(["Not saved. Try again."]);
 
+  // The page's own retries become too rare to help.
+  for (let i = 0; i < 8; i++) {
+    await page.clock.fastForward(30_000);
+    await page.waitForTimeout(100);
+  }
   await page.unrouteAll();
-  await expect(button(page, "Like 0")).toBeEnabled();
+  await button(page, "Like").click();
+  await expect(button(page, "Like 1")).toHaveAttribute("aria-pressed", "true", { timeout: 5000 });
+  await expect(page.getByRole("article").last().getByRole("button", { name: "Like 0" })).toBeVisible({ timeout: 5000 });
   await expect(messages(page)).toHaveCount(0);
 });
 
