@@ -85,6 +85,7 @@ func (s *service) command(args ...string) *exec.Cmd {
 	likectl := s.program(fmt.Sprint("LIKECTL_TIER=", s.tier), "LIKECTL_DATA="+s.data)
 	if s.withoutFile {
 		likectl.Env = append(likectl.Env, "LIKECTL_LOG_FORMAT=json", "LIKECTL_LIMITS_ENABLED=false", "LIKECTL_REDIS_TIMEOUT=5s")
+		likectl.Env = append(likectl.Env, "LIKECTL_KAFKA_PARTITIONS=2", "LIKECTL_KAFKA_STRIPES=2") // a backend is no rule
 		return likectl.Command(s.t.Context(), args...)
 	}
 	return likectl.Command(s.t.Context(), append(args, "-c", "walk.yaml")...)

@@ -115,6 +115,7 @@ func TestAbilitiesOfEachTier(t *testing.T) {
 func configOn(t *testing.T, engine tiers.Engine, tier int) config.Config {
 	cfg, err := config.Load("", map[string]any{
 		"data": t.TempDir(), "tier": tier, "embedded": true, "ids.items": "text", "kafka.partitions": 2, "kafka.stripes": 2, "kafka.timeout": "30s",
+		"ids.nfc": true, "ids.lowercase_uuids": true,
 	})
 	require.NoError(t, err)
 	if cfg.Needs().Regions {

@@ -249,7 +249,8 @@ func (a *Assembly) CheckRules(ctx context.Context) error {
 
 // reportRules logs the settings of a command or a worker that the store's rules have replaced.
 func (a *Assembly) reportRules() {
-	keys := a.own.Rules().Overridden(a.Config.Rules())
+	own := recorded{Profile: stored.Profile{IDs: a.Config.IDs.Text()}}.withIDs(a.own, a.own) // what it leaves out is no difference
+	keys := own.Rules().Overridden(a.Config.Rules())
 	if len(keys) > 0 && !a.isAPIServer() {
 		a.log.Warn("the configuration differs from the store's rules, which apply instead; to change them, start an API server with it", "keys", keys)
 	}

@@ -131,13 +131,15 @@ func TestStartingTotalsOfLikes(t *testing.T) {
 
 func TestNormalizedIDs(t *testing.T) {
 	const normalized = "embedded: true\nids: {users: text, items: text, nfc: true, lowercase_uuids: true}"
+	const apart = "embedded: true\nids: {users: text, items: text, nfc: false, lowercase_uuids: false}"
 	const user, composed, decomposed = "5d1c7e88-0a4b-4c2d-8e6f-7a9b0c1d2e3f", "\u00fc", "u\u0308"
 	rows := fmt.Sprintf("user_id,item_id\n%s,%s\n%s,%[2]s\nAnn,%[4]s\nann,%[4]s\n", strings.ToUpper(user), decomposed, user, composed)
 	file, exact, data := write(t, "likectl.yaml", normalized), t.TempDir(), t.TempDir()
-	r, _ := imported(t, exact, rows, "-c", write(t, "likectl.yaml", textIDs), "--item-type", "post")
+	r, _ := imported(t, exact, rows, "-c", write(t, "likectl.yaml", apart), "--item-type", "post")
 	require.EqualValues(t, 4, r.Changed)
 	require.Contains(t, refusal(t, exact, normalized, rows), "would make unreachable")
-	imported(t, data, rows, "-c", file, "--item-type", "post")
+	r, _ = imported(t, data, rows, "-c", write(t, "likectl.yaml", textIDs), "--item-type", "post")
+	require.EqualValues(t, 3, r.Changed, "a new store has the normal form")
 	require.Contains(t, refusal(t, data, strings.Replace(normalized, "nfc: true", "nfc: false", 1), rows), "set ids.nfc to true")
 	r, _ = imported(t, data, rows, "-c", write(t, "likectl.yaml", textIDs), "--item-type", "post")
 	require.Zero(t, r.Changed, "a file without the keys takes them from the store")
