@@ -49,6 +49,9 @@ type Mutation struct {
 	// the client sent no token.
 	After Clock
 
+	// Arrived is when a new operation reached this machine, by the local clock. If it is zero, the operation has not waited.
+	Arrived time.Time
+
 	// LikedAt is the time of the like, and defaults to the time of the operation's clock. For a Clear, see [NeverLiked].
 	LikedAt time.Time
 
@@ -103,7 +106,8 @@ const (
 	// Accepted: the mutation is durable and will be applied later. Its effect is not known yet.
 	Accepted
 	// Superseded: a replay was ignored, because it is not newer than the stored
-	// register or because its user is erased.
+	// register or because its user is erased. Or a new operation has waited, and a
+	// later one has left the edge in the opposite state; see [Clock.Overtakes].
 	Superseded
 )
 
@@ -155,3 +159,6 @@ type Result struct {
 	Logged bool
 	Err    error
 }
+
+// Leaves reports whether the edge is liked after a new operation with this result.
+func (r Result) Leaves(op Op) bool { return (op == Set) != (r.Outcome == Superseded) }

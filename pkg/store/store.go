@@ -23,6 +23,8 @@ type Write struct {
 	// Restarted means that the batch contained an unlike before this like. LikedAt then replaces the stored time, even
 	// if the edge was already liked.
 	Restarted bool
+	// Delay is by how much Clock was set back, because the write has waited; see [likes.Mutation.Delay].
+	Delay time.Duration
 	// First is a hint for a [Ledger] that the edge has no register yet. The hint affects only speed, never the result.
 	First bool
 	// Cause is the reason that the change feed reports for this write, if it is a replay.
@@ -61,6 +63,8 @@ type Written struct {
 	// Err is set if this write alone was rejected. The other fields are then zero. Stores never set it, since
 	// they apply all writes or none.
 	Err error
+	// Superseded means that a later click has overtaken this new write. The write then repeats the stored state instead.
+	Superseded bool
 	// Was is true if the edge was liked before the write. It is read under the row lock.
 	Was bool
 	// Clock is the register's clock after the write.
@@ -81,6 +85,29 @@ type Commit struct {
 	// Dirty, if not nil, receives the id of the row that the transaction inserts into the [DirtyLog]. It receives 0 if
 	// the store has no such log.
 	Dirty *int64
+	// Now reads the clock that has stamped the new writes. If it is nil, none of them is superseded.
+	Now func() time.Time
+}
+
+// Present returns the current time as a clock, or 0 without [Commit.Now].
+func (c Commit) Present() likes.Clock {
+	if c.Now == nil {
+		return 0
+	}
+	return likes.ClockAt(c.Now(), 0)
+}
+
+// Supersedes reports whether a new write loses to the stored register.
+func (c Commit) Supersedes(w Write, stored likes.Register) bool {
+	return !c.Replay && stored.Liked != w.Liked && stored.Clock > w.Clock && stored.Clock.Overtakes(w.Clock, c.Present())
+}
+
+// Repeating returns the write that takes the place of a superseded one.
+func (w Write) Repeating(stored likes.Register) Write {
+	w.Liked = stored.Liked
+	w.LikedAt = stored.LikedAt
+	w.Restarted = false
+	return w
 }
 
 // CountRow is a stored counter. The zero value means that the item has no counter row.

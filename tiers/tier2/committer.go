@@ -57,6 +57,9 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	killpoint.Here("before puts")
 	written := make([]store.Write, 0, len(out))
 	for i := range tx.Writes {
+		if out[i].Superseded { // the caches get the edge's real state
+			tx.Writes[i] = tx.Writes[i].Repeating(likes.Register{Liked: out[i].Was})
+		}
 		if !out[i].Erased { // no key may name an erased user, not even a lease
 			written = append(written, tx.Writes[i])
 		}

@@ -23,9 +23,13 @@ func (p primary) Commit(ctx context.Context, c store.Commit, answers []store.Wri
 	err := p.step(ctx, "write", func() error {
 		row := p.dirty.Next()
 		moved := map[store.Key]bool{}
-		for _, w := range c.Writes {
+		for i, w := range c.Writes {
 			key := store.Key{Counter: w.Edge.Counter, Item: w.Edge.Item}
 			old := p.edges[w.Edge]
+			out[i].Superseded = c.Supersedes(w, old)
+			if out[i].Superseded {
+				w = w.Repeating(old)
+			}
 			now, applied := w.Over(old, c.Replay)
 			if row.Keys = append(row.Keys, w.Edge); !applied {
 				continue
@@ -43,7 +47,7 @@ func (p primary) Commit(ctx context.Context, c store.Commit, answers []store.Wri
 		for i, w := range c.Writes {
 			key := store.Key{Counter: w.Edge.Counter, Item: w.Edge.Item}
 			r := p.edges[w.Edge]
-			out[i] = store.Written{Applied: true, Was: p.was(w.Edge), Clock: r.Clock}
+			out[i] = store.Written{Applied: true, Superseded: out[i].Superseded, Was: p.was(w.Edge), Clock: r.Clock}
 			if !c.Replay {
 				out[i].Count, out[i].Version = p.counts[key].N, p.counts[key].Version
 			}

@@ -170,6 +170,7 @@ func (r *run) atRest(ctx context.Context) {
 	if !r.lost {
 		r.acknowledged()
 	}
+	r.judgeLastClicks()
 	r.Mu.Unlock()
 	for _, k := range r.nodes {
 		r.AnswersAtRest(ctx, k.service, r.items, r.users,

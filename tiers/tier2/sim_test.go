@@ -46,6 +46,8 @@ type run struct {
 	watched bool          // counts are kept until they change, and sets survive writes
 	saved   *world        // of the primary, to which a promotion goes back
 	oldest  time.Duration // how long ago a count that was answered had ceased to be the truth
+
+	queues simtest.Queues
 }
 
 // instance is a process: what it sees, and the service under test.
@@ -167,6 +169,9 @@ func (r *run) boot(t *testing.T, n int) {
 // turn starts one call, and now and then one fault.
 func (r *run) turn(t *testing.T) {
 	simtest.Gap(r.rng)
+	if r.On("queues") {
+		r.clickInQueues(t.Context())
+	}
 	r.reboot(t, false)
 	if r.rng.IntN(2) == 0 {
 		r.fault(t)

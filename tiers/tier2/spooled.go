@@ -25,7 +25,7 @@ import (
 // sorts before every later operation, because it is acknowledged only after its timestamp has passed. An instance does
 // not spool if e is unknown or too large.
 //
-// The estimate is that of the write's arrival, even if a commit has hung since. Its user may have given up and clicked
+// The estimate is that of the write's arrival, even if it has waited or a commit has hung since. Its user may have clicked
 // again on another instance, and that click must win.
 //
 // Only the response is delayed; the lane continues with its next batch. Later writes to the same edge on this instance
@@ -67,7 +67,7 @@ func (s *Service) raise(ctx context.Context, writes []store.Write, arrived time.
 
 	upper := s.clockAt(arrived.Add(e))
 	for i := range writes {
-		writes[i].Clock = max(writes[i].Clock, upper)
+		writes[i].Clock = max(writes[i].Clock, upper.Back(writes[i].Delay))
 		upper = upper.Next() // the primary tells the writes of a batch apart by their clocks
 	}
 	return nil
@@ -81,12 +81,18 @@ func (s *Service) orderAfterSpool(writes []store.Write) (wait time.Duration) {
 		return 0
 	}
 	for i := range writes {
-		if m, ok := s.spool.Latest(writes[i].Edge); ok {
+		if m, ok := s.spooledBefore(writes[i]); ok {
 			writes[i].Clock = max(writes[i].Clock, m.Fixed.Next())
 			wait = max(wait, s.ahead(m.Fixed))
 		}
 	}
 	return wait
+}
+
+// spooledBefore returns the newest spooled operation on a write's edge, unless that has overtaken the write.
+func (s *Service) spooledBefore(w store.Write) (likes.Mutation, bool) {
+	m, ok := s.spool.Latest(w.Edge)
+	return m, ok && !m.Fixed.Overtakes(w.Clock, s.clockAt(time.Now()))
 }
 
 // ahead returns the wait until c has certainly passed. It returns 0 if c is too
@@ -147,7 +153,7 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 		if w.Liked {
 			op = likes.Set
 		}
-		m := likes.Mutation{Op: op, Edge: w.Edge, Fixed: max(fixed, w.Clock, known[i].Next()), LikedAt: w.LikedAt}
+		m := likes.Mutation{Op: op, Edge: w.Edge, Fixed: max(fixed.Back(w.Delay), w.Clock, known[i].Next()), LikedAt: w.LikedAt}
 		if m.Fixed > likes.MaxClock {
 			out[i] = store.Written{Err: likes.Errorf(likes.ErrUnavailable,
 				"the database is down, and an operation on %v cannot be spooled: its clock is at the end of time", w.Edge.Item)}
@@ -196,7 +202,7 @@ func (s *Service) clocksToExceed(ctx context.Context, writes []store.Write) []li
 		if known[i] <= newestOrdinary {
 			known[i] = 0
 		}
-		if m, ok := s.spool.Latest(k); ok {
+		if m, ok := s.spooledBefore(writes[i]); ok {
 			known[i] = max(known[i], m.Fixed)
 		}
 	}

@@ -225,7 +225,7 @@ func (s *Service) result(o *operation, bound int64) likes.Result {
 
 	r.Version.Epoch = o.known.Count.Version.Epoch
 	switch {
-	case o.obsolete:
+	case o.obsolete && (o.changed || !o.issued): // a click that agrees with the later one has merely changed nothing
 		r.Outcome = likes.Superseded
 	case o.changed:
 		r.Outcome = likes.Changed

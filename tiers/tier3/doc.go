@@ -23,7 +23,7 @@
 //
 // The tests disable each rule in turn and show a simulation that fails.
 //
-//   - latest: An operation's timestamp is an upper bound of the true time, and the response waits until that time has
+//   - latest: An operation's timestamp is an upper bound of the true time of its arrival, and the response waits until that time has
 //     passed. If the edge's previous timestamp is far in the future, the response waits until the database has the
 //     operation instead.
 //   - snap: The edge, count and offset for a response come from one database snapshot. If the caller's operation is newer

@@ -101,6 +101,7 @@ func (r *run) atRest() {
 		}
 	}
 	r.acknowledged(truth)
+	r.judgeLastClicks()
 	r.splitAtRest(truth)
 }
 

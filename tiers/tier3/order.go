@@ -2,7 +2,6 @@ package tier3
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"likectl/pkg/base/admission"
@@ -19,15 +18,11 @@ func (s *Service) order(ctx context.Context, c *call, out []likes.Result) {
 		return
 	}
 
-	// Take the timestamp before checking that the client still waits. Its next click then gets a later timestamp.
-	newest := s.Clock.Ahead(clockError)
-	if slices.ContainsFunc(c.ops, func(o operation) bool { return o.needsTimestamp() }) {
-		if err := s.mayIssue(ctx); err != nil {
-			c.refuseNew(err, out)
-		}
+	if err := s.mayIssue(ctx); err != nil {
+		c.refuseNew(err, out)
 	}
 
-	c.beginOrdering(newest)
+	c.beginOrdering(s.Clock.Ahead(clockError))
 	c.refuse(func(o *operation) error {
 		if o.Op == likes.Add {
 			c.predictEvent(o)
@@ -77,9 +72,13 @@ func (c *call) refuseNew(err error, out []likes.Result) {
 
 // ordering holds the effects of a call's earlier operations, which its later ones must see.
 type ordering struct {
-	// newest is the lowest timestamp for a new operation, and vote the last Set that needed a higher one.
-	newest likes.Clock
-	vote   likes.Mutation
+	// now is the timestamp of a new operation that has not waited, and vote the last Set that needed a higher
+	// one than its arrival.
+	now  likes.Clock
+	vote likes.Mutation
+	// arrival is the timestamp of those that came at the time arrived.
+	arrival likes.Clock
+	arrived time.Time
 
 	// The maps stay empty unless the call has several operations.
 	several   bool
@@ -88,8 +87,10 @@ type ordering struct {
 	events    map[eventOf]struct{}
 }
 
-func (c *call) beginOrdering(newest likes.Clock) {
-	c.newest = newest
+func (c *call) beginOrdering(now likes.Clock) {
+	c.now = now
+	c.arrival = now
+	c.arrived = time.Time{}
 	c.vote = likes.Mutation{}
 	c.several = len(c.ops) > 1
 	if c.several && c.registers == nil {
@@ -136,20 +137,25 @@ func (s *Service) orderInCall(c *call, o *operation) error {
 		before = o.known.Register
 	}
 
+	if o.issued && !o.Arrived.Equal(c.arrived) { // those of one request share a timestamp
+		c.arrived = o.Arrived
+		c.arrival = c.now.Back(o.Delay())
+	}
+
 	// The Clears of a vote must not be older than its Set, or two concurrent votes could both stand.
 	followsVote := o.Edge.Item == c.vote.Edge.Item && o.Edge.User == c.vote.Edge.User
 	if o.issued && o.Op == likes.Clear && followsVote {
 		o.After = max(o.After, c.vote.Fixed)
 	}
-	if err := s.orderOne(o, c.newest, before); err != nil {
+	if err := s.orderOne(o, &c.ordering, before); err != nil {
 		return err
 	}
-	if o.issued && o.Op == likes.Set && o.Fixed > c.newest {
+	if o.issued && o.Op == likes.Set && o.Fixed > c.arrival {
 		c.vote = o.Mutation
 	}
 
 	after, newer := before.Replay(o.Op == likes.Set, o.Fixed, o.LikedAt)
-	if !newer {
+	if !newer || o.issued && o.obsolete {
 		after = before
 	}
 	c.addToCount(o, number(after.Liked)-number(before.Liked))
@@ -160,13 +166,17 @@ func (s *Service) orderInCall(c *call, o *operation) error {
 }
 
 // orderOne predicts an operation's effect. Unless the operation is a replay, orderOne first gives it a timestamp above
-// every known timestamp of its edge. A repeated like keeps the original LikedAt.
-func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Register) error {
+// every known timestamp of its edge, except that of a later click. A repeated like keeps the original LikedAt.
+func (s *Service) orderOne(o *operation, c *ordering, stored likes.Register) error {
 	current := s.newest(o, stored)
 	liked := o.Op == likes.Set
 
 	if o.issued {
-		o.Fixed = s.steps.clock(o.Edge, clock, max(current.Clock, o.After), s.Clock.Instance())
+		seen := max(current.Clock, o.After)
+		if current.Clock.Overtakes(c.arrival, c.now) {
+			seen = o.After
+		}
+		o.Fixed = s.steps.clock(o.Edge, c.arrival, c.now, seen, s.Clock.Instance())
 		if o.Fixed > likes.MaxClock {
 			return likes.Errorf(likes.ErrUnavailable, "the operation on %v was not taken: its clock would be at the end of time", o.Edge.Item)
 		}

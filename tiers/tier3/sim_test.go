@@ -45,6 +45,8 @@ type run struct {
 
 	imported []likes.Mutation
 	clickers likes.UserID
+
+	queues simtest.Queues
 }
 
 // instance is a process of the role api.
@@ -211,6 +213,9 @@ func record(m likes.Mutation) store.Record {
 // turn starts one call, and now and then one fault.
 func (r *run) turn(t *testing.T) {
 	simtest.Gap(r.rng)
+	if r.On("queues") {
+		r.clickInQueues(t.Context())
+	}
 	r.reboot(t, false)
 	if r.rng.IntN(r.calmness) == 0 {
 		r.fault(t)

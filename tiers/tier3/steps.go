@@ -28,19 +28,19 @@ func newSteps() (*steps, error) {
 }
 
 // clock returns the timestamp for a new operation on e. The result must exceed both the seen argument and any timestamp
-// remembered for e. clock returns the present time if that is high enough. Otherwise it returns the next higher timestamp
-// that carries this instance's id.
-func (s *steps) clock(e likes.Edge, present, seen likes.Clock, instance uint16) likes.Clock {
-	if present > seen && int64(present) > s.newest.Load() {
-		return present
+// remembered for e, except that of a later click. clock returns the time of arrival if that is high enough. Otherwise it
+// returns the next higher timestamp that carries this instance's id.
+func (s *steps) clock(e likes.Edge, arrival, now, seen likes.Clock, instance uint16) likes.Clock {
+	if arrival > seen && int64(arrival) > s.newest.Load() {
+		return arrival
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if last, _, ok := s.last.Last(e); ok {
+	if last, _, ok := s.last.Last(e); ok && !last.Overtakes(arrival, now) {
 		seen = max(seen, last)
 	}
-	if present > seen {
-		return present
+	if arrival > seen {
+		return arrival
 	}
 	c := likes.ClockAt(seen.Next().Time(), instance)
 	s.last.Offer(e, c, time.Now())

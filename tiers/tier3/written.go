@@ -49,8 +49,9 @@ func PublishWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrot
 }
 
 func (w *written) add(m *likes.Mutation, r *likes.Result) {
-	w.writes = append(w.writes, store.Write{Edge: m.Edge, Liked: m.Op == likes.Set, Clock: r.Version.Clock, LikedAt: m.LikedAt})
-	was := m.Op == likes.Clear && r.Outcome == likes.Changed || m.Op == likes.Set && r.Outcome == likes.Unchanged
+	liked := r.Leaves(m.Op)
+	w.writes = append(w.writes, store.Write{Edge: m.Edge, Liked: liked, Clock: r.Version.Clock, LikedAt: m.LikedAt})
+	was := liked != (r.Outcome == likes.Changed) && r.Outcome != likes.Accepted && r.Err == nil
 	w.done = append(w.done, store.Written{Applied: r.Err == nil, Was: was, Clock: r.Version.Clock, Count: r.Count.N, Version: r.Count.Version})
 }
 

@@ -106,8 +106,10 @@ func (d Deferrer) Defer(ctx context.Context, ms []likes.Mutation, known ids.Know
 		m := &ms[i]
 		// Passing the margin to Ahead would also push this instance's other writes into the future.
 		now = likes.ClockAt(d.Clock.Ahead(bound).Time().Add(d.Margin), d.Clock.Instance())
-		if last = max(now, last.Next(), m.After.Next()); m.Op == likes.Set && m.LikedAt.IsZero() {
-			m.LikedAt = now.Time()
+		arrival := now.Back(m.Delay())
+		last = max(arrival, last.Next(), m.After.Next())
+		if m.Op == likes.Set && m.LikedAt.IsZero() {
+			m.LikedAt = arrival.Time()
 		}
 		m.Fixed, m.After = last, 0
 	}

@@ -61,6 +61,7 @@ type Hooks struct {
 type Path struct {
 	store Store
 	clock *clock.Clock
+	now   func() time.Time // clock.Time, allocated once
 	hooks Hooks
 
 	issues, replays, adds *batch.Batcher[likes.Mutation, likes.Result]
@@ -89,14 +90,14 @@ func Start(db Store, clk *clock.Clock, cfg Config, hooks Hooks) (*Path, error) {
 	}
 
 	p := &Path{
-		store: db, clock: clk, hooks: hooks,
+		store: db, clock: clk, now: clk.Time, hooks: hooks,
 		issueFolders: make([]fold.Folder, cfg.Issue.Lanes), replayFolders: make([]fold.Folder, cfg.Replay.Lanes),
 		tallyFolders: make([]fold.Tally, cfg.Tally.Lanes),
 		issueLanes:   newLanes(cfg.Issue.Lanes, cfg.Width, cfg.Issue.MaxBatch, cfg.Spread),
 	}
 	p.scratch.New = func() any { return new(scratch) }
 
-	cfg.Issue.Check = admission.Abandoned // replays have their order already, and events have none
+	cfg.Issue.Check = admission.Abandoned
 	for _, b := range []struct {
 		kind    string
 		batcher **batch.Batcher[likes.Mutation, likes.Result]
@@ -222,7 +223,7 @@ func (p *Path) issue(ctx context.Context, lane int, ms []likes.Mutation, out []l
 	writes := f.Issue(ms, p.clock.Now)
 	written := f.Written()
 	began := time.Now()
-	if err := p.commit(ctx, store.Commit{Writes: writes}, written, len(ms)); err != nil {
+	if err := p.commit(ctx, store.Commit{Writes: writes, Now: p.now}, written, len(ms)); err != nil {
 		return err
 	}
 	p.issueLanes.width.Observe(time.Since(began))
@@ -230,6 +231,9 @@ func (p *Path) issue(ctx context.Context, lane int, ms []likes.Mutation, out []l
 	var hold time.Duration
 	for i := range written {
 		hold = max(hold, written[i].Hold)
+		if written[i].Superseded { // the hook gets the edge's real state
+			writes[i].Liked = written[i].Was
+		}
 	}
 	if hold > 0 {
 		p.issues.Hold(lane, hold)

@@ -35,7 +35,7 @@ func (g Groups) AppendExclusive(all []likes.Mutation, m likes.Mutation) []likes.
 		return all
 	}
 	for _, rival := range g[m.Edge.Counter] {
-		undo := likes.Mutation{Op: likes.Clear, Edge: m.Edge, Fixed: m.Fixed, After: m.After}
+		undo := likes.Mutation{Op: likes.Clear, Edge: m.Edge, Fixed: m.Fixed, After: m.After, Arrived: m.Arrived}
 		if undo.Edge.Counter = rival; m.Fixed > 1 && rival > m.Edge.Counter {
 			undo.Fixed--
 		}

@@ -3,7 +3,7 @@
 //
 // This reduction, called folding, is required because one SQL statement cannot modify a row twice. Callers cannot
 // observe it: the outcomes, the counts and the final state of each edge are the same as if the mutations had run one
-// by one, in order.
+// by one, in order. A mutation that has arrived before an earlier one of its edge changes nothing.
 package fold
 
 import (
@@ -21,6 +21,9 @@ type Folder struct {
 	edgeOf []int32 // for each mutation, its index in writes
 	itemOf []int32 // for each write, the index of its item
 
+	arrived   []time.Time // for each write, the arrival of its latest mutation
+	overtaken []bool      // for each mutation, whether it arrived before one that precedes it in the batch
+
 	writes  []store.Write
 	written []store.Written
 	state   []bool  // for each write, whether the edge is liked so far
@@ -29,14 +32,15 @@ type Folder struct {
 }
 
 // Issue merges new mutations, which have no timestamps yet, into one write per edge. It calls the clock function
-// once per edge to get a timestamp. If necessary, it raises that timestamp so that it exceeds m.After for every
-// mutation m of the edge.
+// once per edge to get a timestamp, which it sets back to the arrival of the edge's last mutation. If necessary, it raises
+// that timestamp so that it exceeds m.After for every mutation m of the edge.
 func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Write {
 	f.group(ms)
-	for w := range f.writes {
-		f.writes[w].Clock = clock()
-	}
+	f.stamp(ms, clock)
 	for i := range ms {
+		if f.overtaken[i] {
+			continue
+		}
 		m, w := &ms[i], &f.writes[f.edgeOf[i]]
 		w.Clock = max(w.Clock, m.After.Next())
 		liked := m.Op == likes.Set
@@ -49,6 +53,25 @@ func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Wr
 		w.Liked = liked
 	}
 	return f.writes
+}
+
+// stamp gives each write the timestamp of its last arrival, and finds the mutations that were overtaken on their way.
+func (f *Folder) stamp(ms []likes.Mutation, clock func() likes.Clock) {
+	f.overtaken = slices.Grow(f.overtaken[:0], len(ms))[:len(ms)]
+	f.arrived = slices.Grow(f.arrived[:0], len(f.writes))[:len(f.writes)]
+	clear(f.arrived)
+
+	for i := range ms {
+		m, w := &ms[i], f.edgeOf[i]
+		f.overtaken[i] = !m.Arrived.IsZero() && m.Arrived.Before(f.arrived[w])
+		if !f.overtaken[i] {
+			f.arrived[w] = m.Arrived
+			f.writes[w].Delay = m.Delay()
+		}
+	}
+	for w := range f.writes {
+		f.writes[w].Clock = clock().Back(f.writes[w].Delay)
+	}
 }
 
 // Replay merges mutations that already have timestamps into one write per edge. The newest mutation
@@ -136,7 +159,7 @@ func (f *Folder) Issued(ms []likes.Mutation, written []store.Written, asOf time.
 		f.state[w] = written[w].Was
 	}
 	for w := range f.writes {
-		if stored(&written[w]) {
+		if stored(&written[w]) && !written[w].Superseded {
 			f.running[f.itemOf[w]] -= step(f.writes[w].Liked, written[w].Was)
 		}
 	}
@@ -157,7 +180,11 @@ func (f *Folder) Issued(ms []likes.Mutation, written []store.Written, asOf time.
 		item := f.itemOf[w]
 		liked := ms[i].Op == likes.Set
 		outcome := likes.Unchanged
-		if liked != f.state[w] {
+		switch {
+		case liked == f.state[w]:
+		case f.overtaken[i] || written[w].Superseded:
+			outcome = likes.Superseded
+		default:
 			outcome = likes.Changed
 			f.running[item] += step(liked, f.state[w])
 			f.state[w] = liked

@@ -44,14 +44,14 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 
 	return s.write(ctx, fmt.Sprintf("write %d edges", len(c.Writes)), encode,
 		func(ctx context.Context, p *params) error {
-			a := commitResults{writes: c.Writes, out: out[:len(c.Writes)]}
+			a := commitResults{writes: c.Writes, out: out[:len(c.Writes)], replay: c.Replay}
 			clear(a.out)
-			if !c.Replay {
-				p.back(fixed)
-				p.int8(s.serverDeadline(ctx))
-			}
 
 			err := s.with(ctx, func(on session) error {
+				if !c.Replay {
+					p.back(fixed)
+					s.encodeTimes(ctx, p, c)
+				}
 				a.epoch = on.epoch
 				return on.run(ctx, statement, p, a.row)
 			})
@@ -111,6 +111,12 @@ func (s *Store) encode(p *params, c store.Commit) {
 	}
 }
 
+// encodeTimes adds the parameters that differ in each attempt to commit new writes.
+func (s *Store) encodeTimes(ctx context.Context, p *params, c store.Commit) {
+	p.int8(s.serverDeadline(ctx))
+	p.int8(int64(c.Present()))
+}
+
 func encodeRestarted(p *params, ws []store.Write) {
 	var restarted []likes.Clock
 	for i := range ws {
@@ -125,6 +131,7 @@ func encodeRestarted(p *params, ws []store.Write) {
 type commitResults struct {
 	writes []store.Write
 	out    []store.Written
+	replay bool
 	epoch  likes.Epoch
 	dirty  int64
 	next   int // index of the write that the next result row probably belongs to
@@ -155,6 +162,7 @@ func (a *commitResults) row(v [][]byte) {
 	a.out[i].Applied = true
 	a.out[i].Was = boolean(v[4])
 	a.out[i].Clock = likes.Clock(bigint(v[5]))
+	a.out[i].Superseded = !a.replay && a.writes[i].Liked != (bigint(v[6]) == 1)
 }
 
 // late reports whether a batch of new operations missed its deadline. Such a batch returns no edges. A batch that met

@@ -30,7 +30,7 @@ c as (
 	returning count, version)`
 	oneRowSQL = `
 select was, clock, k.count, k.version, `
-	oneCountSQL = ` from up left join lateral (
+	oneCountSQL = `, liked from up left join lateral (
 	select count, version from c
 	union all select count, version from likectl_counts(array[$1], array[$2], array[$3]) where up.liked = up.was) k on true`
 )
@@ -50,12 +50,13 @@ func (s *Store) commitOne(ctx context.Context, c store.Commit, out *store.Writte
 		encodeRestarted(p, c.Writes)
 		fixed = p.mark()
 	}, func(ctx context.Context, p *params) error {
-		p.back(fixed)
-		p.int8(s.serverDeadline(ctx))
 		var dirty int64
 		*out = store.Written{}
 		err := s.with(ctx, func(on session) error {
+			p.back(fixed)
+			s.encodeTimes(ctx, p, c)
 			return on.run(ctx, issueOneStatement, p, func(v [][]byte) {
+				out.Superseded = boolean(v[5]) != w.Liked
 				if out.Applied, out.Was, out.Clock = true, boolean(v[0]), likes.Clock(bigint(v[1])); v[2] != nil {
 					out.Count, out.Version = bigint(v[2]), likes.CountVersion{Epoch: on.epoch, N: bigint(v[3])}
 				}

@@ -27,8 +27,8 @@
 //
 // # Abandoned writes are not applied later
 //
-// A new operation, unlike a replay, overwrites the edge regardless of its
-// clock. A batch delayed in a socket buffer could therefore undo newer
+// A new operation, unlike a replay, overwrites an edge whose clock is
+// slightly later or in the future. A batch delayed in a socket buffer could therefore undo newer
 // operations. To prevent that, each statement carries its sender's deadline, in
 // server time, and applies nothing if it starts later. A statement that has
 // already started is limited by the statement timeout. Catalog writes carry a

@@ -131,6 +131,9 @@ func issueRaw(ctx context.Context, db interface {
 	if strings.Contains(sql, "$10") {
 		args = append(args, time.Now().Add(time.Hour))
 	}
+	if strings.Contains(sql, "$11") {
+		args = append(args, 0)
+	}
 	rows, err := db.Query(ctx, sql, args...)
 	if err != nil {
 		return nil, err

@@ -48,8 +48,8 @@ func statements(cached bool) []statement {
 }
 
 // These statements take parallel arrays: counters, item types, items, users, clocks, liked_at times, states and user
-// hashes. A batch of new (issued) operations also takes a deadline, and the clocks of the writes that have Restarted
-// set. A batch of replays also takes the causes of its writes.
+// hashes. A batch of new (issued) operations also takes the clocks of the writes that have Restarted set, a deadline,
+// and the sender's present clock. A batch of replays also takes the causes of its writes.
 const (
 	// insertSQL begins the upsert of a batch's edges, and omits the edges of erased users. It calls unnest in the
 	// select list, because in a FROM clause unnest would materialize each array.
@@ -76,7 +76,7 @@ up as (
 	and (select clock_timestamp() <= $10::timestamptz)`
 
 	conflictSQL = `
-	on conflict (counter, item_type, item_id, user_id) do update set was = e.liked, liked = excluded.liked,`
+	on conflict (counter, item_type, item_id, user_id) do update set was = e.liked,`
 
 	// issueRule applies a new operation to an existing edge. The edge's timestamp grows by at least 4096, which is
 	// one microsecond (likes.Clock.Next). A repeated like keeps the stored liked_at, unless an unlike preceded it in
@@ -86,7 +86,16 @@ up as (
 	// it divides by zero, because plain SQL can abort only by raising an error; see overdue.
 	issueRule = `
 		clock = greatest(excluded.clock, e.clock + 4096 / (clock_timestamp() <= $10::timestamptz)::int),
-		liked_at = case when e.liked and excluded.liked and excluded.clock <> all($9::bigint[]) then e.liked_at` + keepLikedSQL + ` end`
+		(liked, liked_at) = (
+			select excluded.liked <> superseded,
+				case when superseded or e.liked and excluded.liked and excluded.clock <> all($9::bigint[]) then e.liked_at` + keepLikedSQL + ` end
+			from (select ` + supersededSQL + ` offset 0) verdict (superseded))`
+
+	// supersededSQL is store.Commit.Supersedes. The present is the sender's clock in $11, plus the time that the statement has
+	// taken so far. 1024000000 is likes.ArrivalMargin.
+	supersededSQL = `e.liked <> excluded.liked and excluded.clock + 1024000000 < e.clock
+				and greatest(excluded.clock + 1024000001, e.clock - 1024000000)
+					<= $11::bigint + extract(epoch from clock_timestamp() - statement_timestamp()) * 4096000000`
 
 	// keepLikedSQL ends a CASE. It keeps likes.NeverLiked from replacing the time of an existing edge.
 	keepLikedSQL = `
@@ -95,7 +104,7 @@ up as (
 	// replayRule overwrites an edge only if the replay has a later timestamp. On a tie, an unlike wins; see
 	// likes.Register.Replay.
 	replayRule = `
-		clock = excluded.clock, liked_at = case` + keepLikedSQL + ` end
+		liked = excluded.liked, clock = excluded.clock, liked_at = case` + keepLikedSQL + ` end
 	where excluded.clock > e.clock or (excluded.clock = e.clock and e.liked and not excluded.liked)`
 
 	// countersSQL updates the counters. The CTE d sums and sorts the changes, so it returns no row until every edge
@@ -114,7 +123,7 @@ c as (
 	addToCounterSQL = `
 	on conflict (counter, item_type, item_id) do update set count = c.count + excluded.count, version = c.version + 1`
 
-	// The result has a row per edge (with its old state and clock), a row per counter (user 0, with count and version)
+	// The result has a row per edge (with its old state, clock and new state), a row per counter (user 0, with count and version)
 	// and a row per erased user (counter 0). The caller matches these rows to its writes, and relies on the edge rows
 	// and the counter rows being sorted.
 	issueSQL       = issueBatchSQL + issueRowsSQL
@@ -127,7 +136,7 @@ k as (
 	from (select array_agg(counter) as c, array_agg(item_type) as t, array_agg(item_id) as i
 		from d where n = 0 having count(*) > 0) same
 	cross join lateral likectl_counts(same.c, same.t, same.i) f)
-select counter, item_type, item_id, user_id, was, clock, 0::bigint from up
+select counter, item_type, item_id, user_id, was, clock, liked::int::bigint from up
 union all select counter, item_type, item_id, 0, false, count, version from c
 union all select counter, item_type, item_id, 0, false, count, version from k` + goneRows
 

@@ -151,7 +151,7 @@ func TestErasuresAreLookedUpByHash(t *testing.T) {
 	require.NoError(t, err)
 	const arrays = "'{1}', '{1}', '{1}', '{1}', '{4096}', '{2026-01-01}', '{t}', array[md5('5')::uuid]"
 	for name, c := range map[string]struct{ sql, args string }{
-		"issue":  {postgres.IssueSQL, arrays + ", '{}', '2100-01-01'"},
+		"issue":  {postgres.IssueSQL, arrays + ", '{}', '2100-01-01', 0"},
 		"replay": {postgres.ReplaySQL, arrays + ", ''"},
 	} {
 		require.NoError(t, r.Exec(t.Context(), fmt.Sprintf("prepare %s as %s", name, c.sql)))

@@ -92,6 +92,10 @@ func (b *batch) decide(c store.Commit, r *recorder, out []store.Written) {
 	b.rows, b.items = b.rows[:0], b.items[:0]
 	for i, write := range c.Writes {
 		old := b.old[i]
+		superseded := c.Supersedes(write, old)
+		if superseded {
+			write = write.Repeating(old)
+		}
 		next, applied := write.Over(old, c.Replay)
 		key := store.KeyOf(write.Edge)
 		if len(b.items) == 0 || b.items[len(b.items)-1].Key != key {
@@ -103,7 +107,7 @@ func (b *batch) decide(c store.Commit, r *recorder, out []store.Written) {
 			out[i] = store.Written{Erased: b.erased[i]}
 			continue
 		}
-		out[i] = store.Written{Applied: true, Was: old.Liked, Clock: next.Clock}
+		out[i] = store.Written{Applied: true, Superseded: superseded, Was: old.Liked, Clock: next.Clock}
 		item.delta += number01(next.Liked) - number01(old.Liked)
 		r.add(outbox.Written(write.Edge, old, next, write.Cause))
 		b.rows = append(b.rows, edgeRow{write.Edge, next, old == likes.Register{}})

@@ -62,6 +62,7 @@ func Run(t *testing.T, open func(testing.TB) Store) {
 		{"Model", testModel},
 		{"IssueIsRecordedEvenWhenItChangesNothing", testIssueUnchanged},
 		{"IssueWinsAgainstAGreaterClock", testIssueClock},
+		{"IssueThatHasWaitedLosesToALaterClick", testIssueOvertaken},
 		{"LikedAtIsKeptWhileLiked", testLikedAt},
 		{"TombstoneAndZeroSumNeedNoCounter", testNoCounterRow},
 		{"ReplayAppliesOnlyIfNewer", testReplay},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -43,6 +44,42 @@ func testIssueClock(t *testing.T, s Store) {
 	w.Clock = likes.MaxClock
 	require.True(t, replay(t, s, w)[0].Applied)
 	require.Equal(t, likes.MaxClock.Next(), issue(t, s, clear(2, 10, 5))[0].Clock)
+	requireExact(t, s)
+}
+
+func testIssueOvertaken(t *testing.T, s Store) {
+	const second, margin, present = 1_000_000, 250_000, 20_000_000
+	for n, c := range []struct {
+		name            string
+		stored, waiting int64
+		loses           bool
+	}{
+		{"a later click", 5 * second, second, true},
+		{"just beyond the margin", second + margin + 1, second, true},
+		{"within the margin", second + margin, second, false},
+		{"a click from a clock that is a little ahead", present + margin - 1, second, true},
+		{"a clock in the future", present + 10*second, second, false},
+		{"a write that has not waited", present + 5*second, present, false},
+	} {
+		// A store may treat a single write differently. The first of each pair of users is alone.
+		for user, beside := range [][]store.Write{nil, {set(9, 99, present)}} {
+			id, liker, unliker := int64(10+2*n+user), int64(1), int64(2)
+			issue(t, s, set(liker, id, c.stored), clear(unliker, id, c.stored))
+			for _, w := range []store.Write{clear(liker, id, c.waiting), set(unliker, id, c.waiting)} {
+				before := register(t, s, w.Edge)
+				got := commit(t, s, store.Commit{Writes: append([]store.Write{w}, beside...), Now: func() time.Time { return at(present) }})[0]
+
+				after := register(t, s, w.Edge)
+				require.Equal(t, c.loses, got.Superseded, c.name)
+				require.Equal(t, w.Liked != c.loses, after.Liked, c.name)
+				require.Equal(t, after.Clock, got.Clock, c.name)
+				if c.loses {
+					require.Equal(t, before.LikedAt, after.LikedAt, c.name)
+					require.EqualValues(t, 1, got.Count, c.name)
+				}
+			}
+		}
+	}
 	requireExact(t, s)
 }
 
