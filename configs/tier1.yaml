@@ -194,14 +194,15 @@ http:
   # holds a buffer of max_header bytes.
   max_body: 1048576
   max_header: 16384
-  # Open connections; more are closed at once. Each needs a file descriptor.
+  # Open connections; a further one replaces an idle one, or is closed. Each needs a file
+  # descriptor and 32 KiB. In a container under 1.25 GiB, leave this out: the default then shrinks.
   max_connections: 16384
   # Concurrent reads. Writes get a quarter as many places, or three quarters from tier 3
   # on. Other reads queue for up to max_wait and then get 503 overloaded.
   max_in_flight: 1024
   max_wait: 1s
-  # How long a write waits for its turn in a burst. Give clients and proxies 15 s more.
-  max_write_wait: 30s
+  # How long a write waits for its turn in a burst. Give clients and proxies 10 s more.
+  max_write_wait: 20s
   # How long a read waits for the version in Like-Min-Version before it returns 503; at
   # most request_timeout. Tier 1 never has to wait.
   min_version_wait: 200ms

@@ -15,7 +15,7 @@ const (
 	// burstFactor multiplies the usual rate of likes and new items.
 	burstFactor = 10
 	// burstTimeout is how long the button waits for a like. A request fails if it takes longer.
-	burstTimeout = 45 * time.Second
+	burstTimeout = 30 * time.Second
 )
 
 // The keys of Sample.Extra for a burst.

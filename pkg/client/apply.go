@@ -221,6 +221,8 @@ func (a *applied) result(q *request, m likes.Mutation, token likes.Mark) likes.R
 		return likes.Result{Err: a.err(q, 0)}
 	case a.Status == "accepted":
 		r.Outcome = likes.Accepted
+	case a.Status == "superseded":
+		r.Outcome = likes.Superseded
 	case a.Status == "liked", a.Status == "unliked", a.Status == "saved", a.Status == "unsaved", a.Status == "counted":
 		r.Outcome = likes.Changed
 	case a.Status == "already_liked", a.Status == "not_liked", a.Status == "already_saved", a.Status == "not_saved", a.Status == "duplicate":

@@ -27,16 +27,16 @@ type Config struct {
 	HTTP *http.Client
 	// MaxConns limits the connections of each. Further calls wait for a free one.
 	MaxConns int
-	// Timeout bounds each request, in addition to the context's deadline. It should exceed the server's
+	// Timeout bounds each request, in addition to the context's deadline. It should be at least the server's
 	// http.request_timeout.
 	Timeout time.Duration
 	// WriteWait is how much longer a write may take. It should exceed the server's http.max_write_wait.
 	WriteWait time.Duration
 }
 
-// Default returns a configuration for a service token, with 64 connections and a timeout of 10 s, or 45 s for a write.
+// Default returns a configuration for a service token, with 64 connections and a timeout of 10 s, or 30 s for a write.
 func Default(baseURL string, token func(context.Context) (string, error)) Config {
-	return Config{URL: baseURL, Token: token, MaxConns: 64, Timeout: 10 * time.Second, WriteWait: 35 * time.Second}
+	return Config{URL: baseURL, Token: token, MaxConns: 64, Timeout: 10 * time.Second, WriteWait: 20 * time.Second}
 }
 
 // Static returns a function for Config.Token that always returns the given token.

@@ -124,10 +124,10 @@ type HTTP struct {
 	IdleTimeout       time.Duration `mapstructure:"idle_timeout" doc:"how long an unused connection is kept"`
 	MaxBody           int64         `mapstructure:"max_body" doc:"bytes of a request body"`
 	MaxHeader         int           `mapstructure:"max_header" doc:"bytes of a request's line and headers, and of each connection's buffer"`
-	MaxConnections    int           `mapstructure:"max_connections" doc:"open connections; more are closed at once"`
+	MaxConnections    int           `mapstructure:"max_connections" doc:"open connections, by default fewer in a small container; a further one replaces an idle one, or is closed"`
 	MaxInFlight       int           `mapstructure:"max_in_flight" doc:"reads in the service at once; writes get a quarter as many places, or three quarters from tier 3 on; more wait"`
 	MaxWait           time.Duration `mapstructure:"max_wait" doc:"how long a read queues before it is refused as overloaded, and a write while no write succeeds"`
-	MaxWriteWait      time.Duration `mapstructure:"max_write_wait" doc:"how long a write waits for its turn in a burst; give clients and proxies 15 s more"`
+	MaxWriteWait      time.Duration `mapstructure:"max_write_wait" doc:"how long a write waits for its turn in a burst; give clients and proxies 10 s more"`
 
 	MinVersionWait time.Duration `mapstructure:"min_version_wait" doc:"how long a read waits for the version in Like-Min-Version, at most request_timeout"`
 
@@ -284,7 +284,7 @@ func Default() Config {
 			RequestTimeout: 5 * time.Second, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second,
 			WriteTimeout: 30 * time.Second, IdleTimeout: 60 * time.Second,
 			MaxBody: 1 << 20, MaxHeader: 16 << 10, MaxConnections: 16_384, MaxInFlight: 1024,
-			MaxWait: time.Second, MaxWriteWait: 30 * time.Second,
+			MaxWait: time.Second, MaxWriteWait: 20 * time.Second,
 			MinVersionWait: 200 * time.Millisecond, Gzip: true, CORS: CORS{Origins: []string{}, MaxAge: 2 * time.Hour},
 		},
 		Limits: Limits{

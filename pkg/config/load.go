@@ -73,6 +73,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 
 	cfg := Default()
 	cfg.fitCaches(MemoryBudget())
+	cfg.fitConnections(MemoryBudget())
 	cfg.file = file
 
 	// Take the default item types and limits out, so that configured ones replace them instead of being merged with them.

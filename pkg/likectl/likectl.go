@@ -36,7 +36,7 @@ type Options struct {
 }
 
 // Client calls a likectl service. It is safe for concurrent use. A read times out after 10 seconds. A write may wait
-// for its turn in a burst, and times out after 45 seconds.
+// for its turn in a burst, and times out after 30 seconds.
 type Client struct {
 	service, public *client.Client
 	signer          *auth.Authority // nil without a secret

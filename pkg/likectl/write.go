@@ -11,6 +11,8 @@ type Result struct {
 	// user, or if the write was accepted during an outage and will be applied later.
 	Count    int64
 	HasCount bool
+	// Superseded means that the write has waited, and lost to a later, opposite click of the same user.
+	Superseded bool
 }
 
 // Like adds a user's like to an item.
@@ -78,7 +80,10 @@ func (c *Client) write(ctx context.Context, method, user string, item Item, coun
 	} else {
 		c.versions.add(user, item, tokens)
 	}
-	return response.result(), nil
+
+	result := response.result()
+	result.Superseded = response.Status == "superseded"
+	return result, nil
 }
 
 // written is the response to a write.

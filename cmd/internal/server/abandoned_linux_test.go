@@ -15,11 +15,6 @@ import (
 	"likectl/pkg/access/auth"
 )
 
-var withVotes = map[string]any{"counters": map[string]any{
-	"up":   map[string]any{"id": 10, "kind": "set", "group": "vote"},
-	"down": map[string]any{"id": 11, "kind": "set", "group": "vote"},
-}}
-
 // hangUp sends a request and closes its side of the connection in the same packet. It returns the response's status.
 func (c caller) hangUp(method, path, body string) int {
 	c.t.Helper()

@@ -11,6 +11,7 @@ import (
 	"likectl/cmd/internal/service"
 	"likectl/pkg/api/adminapi"
 	"likectl/pkg/api/httpapi"
+	"likectl/pkg/api/httpserver"
 	"likectl/pkg/api/versiontoken"
 	"likectl/pkg/config"
 	"likectl/pkg/jobs/erase"
@@ -152,6 +153,8 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 
 func (s *stack) requestLimits() httpapi.Limits {
 	c := s.cfg.HTTP
+	connections := httpserver.ConnsAllowed(c.MaxConnections)
+	inMemory := int(config.MemoryBudget() / 4 / httpserver.ConnBytes)
 	return httpapi.Limits{
 		MaxBody:          c.MaxBody,
 		RequestTimeout:   c.RequestTimeout,
@@ -159,7 +162,7 @@ func (s *stack) requestLimits() httpapi.Limits {
 		MaxInFlight:      c.MaxInFlight,
 		MaxWait:          c.MaxWait,
 		MaxWriteWait:     c.MaxWriteWait,
-		MaxWaitingWrites: c.MaxConnections / 2, // the other connections are for reads
+		MaxWaitingWrites: max(min(connections/2, inMemory), 1), // the other connections are for reads
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"likectl/pkg/access/httpcall"
+	"likectl/pkg/base/admission"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
@@ -87,6 +88,8 @@ type (
 
 // Decide requests decisions for 1 to [likes.MaxRead] items, and returns them in order.
 func (a *Authorizer) Decide(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error {
+	defer admission.Elsewhere(ctx)()
+
 	q := question{Items: make([]named, len(items))}
 	if viewer > 0 {
 		id := ids.Format(ctx, ids.Users, int64(viewer))

@@ -193,6 +193,9 @@ func New(cfg Config) (*Guard, error) {
 
 func (g *Guard) now() int64 { return int64(g.journal.View().At) }
 
+// External reports whether an authorizer decides. A nil guard has none.
+func (g *Guard) External() bool { return g != nil && g.external }
+
 // Open reports whether nothing is restricted, using only cached data. A nil
 // guard is always open.
 func (g *Guard) Open() bool {

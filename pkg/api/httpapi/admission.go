@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/api/httpserver"
 	"likectl/pkg/base/admission"
 )
 
@@ -30,8 +31,8 @@ func (e effect) kind() string {
 const (
 	// narrowPlaces is how many writes run while reads pile up. More would fill the statements that they share with feeds.
 	narrowPlaces = 32
-	// waitingBytes is roughly the memory of a waiting request without its body: a goroutine and a connection's buffers.
-	waitingBytes = 32 << 10
+	// waitingBytes is the memory of a waiting request without its body.
+	waitingBytes = httpserver.ConnBytes
 )
 
 // openQueues makes the queues of the writes. The managing ones get a quarter as much room for waiting.
@@ -53,11 +54,23 @@ func (a *API) openQueues() {
 
 // databasePlaces returns how many writes of a queue may go to the database at once.
 func (a *API) databasePlaces() int {
-	places := max(a.cfg.Limits.MaxInFlight/4, 1)
+	places := a.cfg.Limits.withinConnections(a.cfg.Limits.MaxInFlight / 4)
 	if a.cfg.Reads.PileUp() {
 		return min(places, narrowPlaces)
 	}
 	return places
+}
+
+// withinConnections limits the places of writes, which must leave connections to the reads as the waiting ones do.
+func (l *Limits) withinConnections(places int) int { return max(min(places, l.MaxWaitingWrites/2), 1) }
+
+// longestWrite returns the time after its arrival within which a write is answered.
+func (l *Limits) longestWrite() time.Duration { return l.MaxWriteWait + l.RequestTimeout }
+
+// deadline returns when a write that begins now must end.
+func (l *Limits) deadline(arrived time.Time) time.Time {
+	now := time.Now()
+	return now.Add(min(l.RequestTimeout, l.longestWrite()-now.Sub(arrived)))
 }
 
 // admit serves a request once it has a place.
@@ -86,6 +99,9 @@ func (a *API) admitRead(ctx context.Context, c *call, rt *route) error {
 		began := a.cfg.Reads.Begin(time.Now())
 		defer a.cfg.Reads.End(began)
 	}
+	if a.cfg.Guard.External() {
+		ctx = a.cfg.Reads.With(ctx)
+	}
 	ctx, cancel := a.withTimeout(ctx)
 	defer cancel()
 	return rt.serve(ctx, c)
@@ -94,7 +110,7 @@ func (a *API) admitRead(ctx context.Context, c *call, rt *route) error {
 func (a *API) admitManaging(ctx context.Context, c *call, rt *route) (err error) {
 	var turn *admission.Turn
 	if !a.management.TryEnter() {
-		turn, err = a.wait(ctx, a.management, admission.Write{Bytes: waitingBytes + cap(c.in), Client: c.sender()})
+		turn, err = a.wait(ctx, a.management, admission.Write{Arrived: time.Now(), Bytes: waitingBytes + cap(c.in), Client: c.sender()})
 		if err != nil {
 			return err
 		}

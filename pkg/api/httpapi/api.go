@@ -67,7 +67,7 @@ type Limits struct {
 func DefaultLimits() Limits {
 	return Limits{
 		MaxBody: 1 << 20, RequestTimeout: 5 * time.Second, MinVersionWait: 200 * time.Millisecond,
-		MaxInFlight: 1024, MaxWait: time.Second, MaxWriteWait: 30 * time.Second, MaxWaitingWrites: 8192,
+		MaxInFlight: 1024, MaxWait: time.Second, MaxWriteWait: 20 * time.Second, MaxWaitingWrites: 8192,
 	}
 }
 

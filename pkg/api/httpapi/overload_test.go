@@ -135,3 +135,11 @@ func TestOverload_OnlyWritesToTheDatabaseGiveWayToSlowReads(t *testing.T) {
 		require.Equal(t, 768, committing.reactionPlaces())
 	})
 }
+
+func TestOverload_AWriteIsAnsweredWithin25Seconds(t *testing.T) {
+	limits := DefaultLimits()
+	for _, waited := range []time.Duration{0, limits.MaxWriteWait, limits.MaxWriteWait + 4*time.Second} {
+		arrived := time.Now().Add(-waited)
+		require.LessOrEqual(t, limits.deadline(arrived).Sub(arrived), 25*time.Second, "the last is a write that is deferred after its timeout")
+	}
+}

@@ -10,17 +10,27 @@ import (
 )
 
 // sender is the client of a write.
-type sender struct {
-	conn *httpserver.Conn
-	// patience is how long after its arrival the write may still be ordered.
-	patience time.Duration
+type sender struct{ conn *httpserver.Conn }
+
+// Gone implements [admission.Client].
+func (s sender) Gone() bool {
+	open, _ := s.conn.State()
+	return !open
 }
 
-// Gone reports whether the connection is closed, or the request is too old; see [admission.Client]. The age matters if
-// the process was paused before it read the request, and a proxy does not pass on the client's disconnect.
-func (s *sender) Gone() bool {
-	open, silentFor := s.conn.State()
-	return !open || silentFor > s.patience
+// arrival returns when a request reached this machine, which is long ago if the process was paused. It fails if the client
+// has gone already, because the network or a proxy may then have held the request for any time.
+func (c *call) arrival() (time.Time, error) {
+	peer := httpserver.ConnOf(c.w)
+	if peer == nil {
+		return time.Now(), nil
+	}
+
+	open, silentFor := peer.State()
+	if !open || silentFor > c.api.cfg.Limits.longestWrite() {
+		return time.Time{}, admission.ErrAbandoned
+	}
+	return time.Now().Add(-silentFor), nil
 }
 
 // statusHungUp stands in metrics and traces for a request that failed because its client had hung up, as in nginx. It is
@@ -46,17 +56,5 @@ func (c *call) sender() admission.Client {
 	if peer == nil {
 		return nil
 	}
-
-	// A request queues, runs, and may get the same time again to defer its writes.
-	limits := &c.api.cfg.Limits
-	return &sender{conn: peer, patience: limits.MaxWriteWait + 2*limits.RequestTimeout}
-}
-
-// watchClient returns a context with which the service drops the request's writes once its client has gone.
-func (c *call) watchClient(ctx context.Context) context.Context {
-	client := c.sender()
-	if client == nil {
-		return ctx
-	}
-	return admission.WithClient(ctx, client)
+	return sender{peer}
 }

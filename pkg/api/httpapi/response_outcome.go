@@ -20,6 +20,8 @@ func (w words) status(op likes.Op, o likes.Outcome) string {
 	switch {
 	case o == likes.Accepted:
 		return "accepted"
+	case o == likes.Superseded:
+		return "superseded"
 	case op == likes.Set && o == likes.Changed:
 		return w.did
 	case op == likes.Set:
@@ -37,7 +39,7 @@ func (a *API) appendResult(b []byte, m likes.Mutation, r likes.Result, shown boo
 	w := wordsOf(m.Edge.Counter)
 	b = append(append(append(b, `{"status":"`...), w.status(m.Op, r.Outcome)...), '"')
 	b = a.appendCountOf(b, r, shown)
-	b = appendBool(append(b, ','), w.now, m.Op == likes.Set)
+	b = appendBool(append(b, ','), w.now, r.Leaves(m.Op))
 	if a.contract.ExactChanged && r.Outcome != likes.Accepted {
 		b = appendBool(append(b, ','), "changed", r.Outcome == likes.Changed)
 	}

@@ -92,7 +92,7 @@ func TestServer_RefusesBoundsThatAreNone(t *testing.T) {
 	}
 }
 
-func TestServer_ClosesConnectionsBeyondTheCapAtOnce(t *testing.T) {
+func TestServer_AConnectionBeyondTheCapReplacesAnIdleOneOrIsClosed(t *testing.T) {
 	_, addr := serving(t, newFixture(t).api, func(c *httpserver.ServerConfig) { c.MaxConns = 2 })
 	alive := func(c net.Conn) bool {
 		_, err := io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -108,11 +108,12 @@ func TestServer_ClosesConnectionsBeyondTheCapAtOnce(t *testing.T) {
 		return err == nil && resp.StatusCode == 200
 	}
 	first, second := dial(t, addr), dial(t, addr)
-	require.True(t, alive(first) && alive(second))
-	require.False(t, alive(dial(t, addr)))
-	require.True(t, alive(first) && alive(second), "the others do not notice")
-	require.NoError(t, first.Close())
-	require.Eventually(t, func() bool { return alive(dial(t, addr)) }, time.Minute, 10*time.Millisecond, "a closed one makes room")
+	require.False(t, alive(dial(t, addr)), "both have yet to send their requests")
+	require.True(t, alive(first), "the others do not notice")
+
+	require.Eventually(t, func() bool { return alive(dial(t, addr)) }, time.Minute, 10*time.Millisecond)
+	require.False(t, alive(first), "it was idle")
+	require.True(t, alive(second))
 }
 
 func TestServer_SlowClientsAreClosedAndOthersServed(t *testing.T) {

@@ -55,13 +55,10 @@ func (c *call) applyDeferred(ctx context.Context, ws []write) {
 	if len(ms) == 0 || admission.Check(ctx) != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.api.cfg.Limits.RequestTimeout)
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), c.api.cfg.Limits.deadline(ms[0].Arrived))
 	defer cancel()
 	writer := writerules.Writer{Groups: c.api.cfg.Writer.Groups, Next: func(ctx context.Context, ms []likes.Mutation) []likes.Result {
-		err := admission.Abandoned(ctx)
-		if err == nil {
-			err = c.api.cfg.Deferrer.Defer(ctx, ms, c.names.known)
-		}
+		err := c.api.cfg.Deferrer.Defer(ctx, ms, c.names.known)
 		return slices.Repeat([]likes.Result{{Outcome: likes.Accepted, Err: err}}, len(ms))
 	}}
 	results := writer.Apply(ctx, ms)

@@ -6,15 +6,19 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/valyala/fasthttp"
 )
 
-// listener limits the number of open connections. It accepts any extra connection and closes it immediately. If it left
-// the connection in the kernel's backlog, the client would hang until some other client disconnected.
+// listener limits the number of open connections. At the limit, a new one replaces an idle one, so that the connections
+// that a burst leaves behind shut out no read. If all are busy, it is closed. If it stayed in the kernel's backlog, its
+// client would hang until some other client disconnected.
 type listener struct {
 	net.Listener
 	limit   int
 	closed  sync.Once
 	closing atomic.Bool
+	added   time.Time // when Accept last returned a connection
 
 	mu   sync.Mutex
 	open map[*Conn]struct{}
@@ -31,10 +35,47 @@ func (l *listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c := l.add(raw); c != nil {
+		if c := l.addSoon(raw); c != nil {
+			l.added = time.Now()
 			return c, nil
 		}
 		_ = raw.Close() // nothing was read or written
+	}
+}
+
+// addSoon makes room for a connection. In a flood, the open ones need a moment to be answered, so it waits while others
+// have just found room.
+func (l *listener) addSoon(raw net.Conn) *Conn {
+	const patience = 500 * time.Millisecond
+	for {
+		if c := l.add(raw); c != nil {
+			return c
+		}
+		if !l.closeIdle() && time.Since(l.added) > patience {
+			return nil
+		}
+		time.Sleep(200 * time.Microsecond)
+	}
+}
+
+// closeIdle closes one connection that is between two requests, and reports whether there was one.
+func (l *listener) closeIdle() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for c := range l.open {
+		if c.idle.Load() {
+			_ = c.Conn.Close() // nothing is unsent
+			delete(l.open, c)
+			return true
+		}
+	}
+	return false
+}
+
+// noteIdle follows whether a connection is between two requests.
+func noteIdle(conn net.Conn, state fasthttp.ConnState) {
+	if c, ok := conn.(*Conn); ok {
+		c.idle.Store(state == fasthttp.StateIdle)
 	}
 }
 
@@ -68,7 +109,7 @@ func (l *listener) closeAll() {
 }
 
 // Conn is an accepted connection. Only the goroutine that serves it may change its fields. The exceptions are
-// Conn.unread and conn.once.
+// Conn.unread, Conn.idle and Conn.once.
 type Conn struct {
 	net.Conn
 	from   *listener
@@ -81,6 +122,7 @@ type Conn struct {
 	// unread means that the client may still be sending a body that will not be
 	// read.
 	unread atomic.Bool
+	idle   atomic.Bool
 	once   sync.Once
 }
 

@@ -4,5 +4,5 @@ package httpserver
 
 import "time"
 
-// State reports every connection as open. Abandoned writes are detected on Linux only.
+// State reports every connection as open. Only Linux tells more.
 func (c *Conn) State() (open bool, silentFor time.Duration) { return true, 0 }

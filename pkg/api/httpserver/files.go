@@ -24,3 +24,12 @@ func openFiles() (uint64, error) {
 	}
 	return l.Cur, nil
 }
+
+// ConnsAllowed returns how many of the wanted connections a server of this process gets.
+func ConnsAllowed(want int) int {
+	files, err := openFiles()
+	if err != nil { // no server starts then
+		return want
+	}
+	return connsWithin(want, files)
+}

@@ -30,7 +30,7 @@ type ServerConfig struct {
 	// MaxHeader is the maximum size of the request line and headers, in bytes. Each open connection to the API holds a
 	// buffer of that size.
 	MaxHeader int
-	// MaxConns limits open connections. Further ones are closed immediately. It
+	// MaxConns limits open connections. A further one replaces an idle one, or is closed. It
 	// is lowered to fit the process's limit on open files.
 	MaxConns int
 }
@@ -77,6 +77,9 @@ func (c ServerConfig) withinFileLimit(log *slog.Logger) (ServerConfig, error) {
 	return c, nil
 }
 
+// ConnBytes is roughly the memory of a connection whose request waits: a goroutine and its buffers.
+const ConnBytes = 32 << 10
+
 // Server serves the API with fasthttp, which has a third of the per-request overhead of net/http. The drawback is that
 // a request's context is not cancelled when the client disconnects; see [ConnOf].
 type Server struct {
@@ -109,7 +112,8 @@ func NewServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*Server, err
 	s.fast = fasthttp.Server{
 		Handler: s.serve, ErrorHandler: s.refuse,
 		ReadTimeout: cfg.ReadHeaderTimeout, WriteTimeout: cfg.WriteTimeout, IdleTimeout: cfg.IdleTimeout,
-		ReadBufferSize: cfg.MaxHeader, Concurrency: cfg.MaxConns, CloseOnShutdown: true,
+		ReadBufferSize: cfg.MaxHeader, CloseOnShutdown: true, ConnState: noteIdle,
+		Concurrency: 2 * cfg.MaxConns, // the listener has the limit, and a closed connection's worker ends a moment later
 		// Stream bodies, so that a handler can reject a request without reading it.
 		StreamRequestBody: true, MaxRequestBodySize: 1, DisablePreParseMultipartForm: true,
 		NoDefaultServerHeader: true, NoDefaultContentType: true,

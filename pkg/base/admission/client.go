@@ -16,22 +16,10 @@ type Client interface {
 	Gone() bool
 }
 
-type clientKey struct{}
-
-// WithClient returns a context that carries the client, for [Abandoned] to check. Use it if the client's disconnect does
-// not cancel the context.
-func WithClient(ctx context.Context, c Client) context.Context {
-	return context.WithValue(ctx, clientKey{}, c)
-}
-
-// Abandoned returns [ErrAbandoned] if nobody waits for a write any more. Call it just before a like or an unlike is
-// ordered: its user may have clicked again since, on another instance, and that later click must win.
+// Abandoned returns [ErrAbandoned] if a write's request has ended. The write can then be left out, and needs no uncertain answer.
 func Abandoned(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrAbandoned, context.Cause(ctx))
-	}
-	if c, ok := ctx.Value(clientKey{}).(Client); ok && c.Gone() {
-		return ErrAbandoned
 	}
 	return nil
 }

@@ -24,6 +24,8 @@ type QueueConfig struct {
 
 // Write describes a write that has to wait.
 type Write struct {
+	// Arrived is when its wait began.
+	Arrived time.Time
 	// Bytes is the memory that it holds meanwhile.
 	Bytes int
 	// Subject names what it changes, or is empty. Writes with one subject run one after the other.
@@ -33,7 +35,7 @@ type Write struct {
 }
 
 // Queue lets few writes run, and makes the others wait for their turn. Unlike at a [Gate], the oldest always goes first:
-// a late like is still of use, and must not undo a later click. A Queue is safe for concurrent use.
+// a late like is still of use. A Queue is safe for concurrent use.
 type Queue struct {
 	cfg    QueueConfig
 	closed chan struct{}
@@ -47,6 +49,28 @@ type Queue struct {
 	subjects map[string]bool
 	// progress is when a write last succeeded, or began while none ran.
 	progress time.Time
+	// ended and endedBefore count the writes that have ended in the current second, which began at second, and in the last.
+	ended, endedBefore int
+	second             time.Time
+}
+
+// firstPlaces is how many writes may run before any has ended.
+const firstPlaces = 32
+
+// places returns how many writes may run. That is no more than the store has lately finished in a second. A slow store
+// would otherwise get more than it can finish in their time, although they could wait.
+func (q *Queue) places() int {
+	return min(q.cfg.Places(), firstPlaces+max(q.ended, q.endedBefore))
+}
+
+// startSecond forgets the writes that have ended before the last second.
+func (q *Queue) startSecond(now time.Time) {
+	switch age := now.Sub(q.second); {
+	case age >= 2*time.Second:
+		q.ended, q.endedBefore, q.second = 0, 0, now
+	case age >= time.Second:
+		q.ended, q.endedBefore, q.second = 0, q.ended, now
+	}
 }
 
 // Turn is the place of a write that has waited. It is nil for one that has not.
@@ -72,11 +96,12 @@ func NewQueue(cfg QueueConfig) *Queue {
 func (q *Queue) TryEnter() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.waiting.Len() > 0 || len(q.subjects) > 0 || q.running >= q.cfg.Places() {
+	if q.waiting.Len() > 0 || len(q.subjects) > 0 || q.running >= q.places() {
 		return false
 	}
 	if q.running == 0 {
 		q.progress = time.Now()
+		q.startSecond(q.progress)
 	}
 	q.running++
 	return true
@@ -119,7 +144,7 @@ func (q *Queue) wait(ctx context.Context, t *Turn) error {
 	}
 
 	began := time.Now()
-	tooLong := time.After(q.cfg.MaxWait)
+	tooLong := time.After(time.Until(t.Arrived.Add(q.cfg.MaxWait)))
 	poll := time.Tick(q.cfg.StalledWait)
 	for {
 		select {
@@ -168,8 +193,11 @@ func (q *Queue) withdraw(t *Turn) {
 func (q *Queue) Leave(t *Turn, succeeded bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	now := time.Now()
+	q.startSecond(now)
+	q.ended++
 	if succeeded {
-		q.progress = time.Now()
+		q.progress = now
 	}
 	q.release(t)
 }
@@ -184,7 +212,7 @@ func (q *Queue) release(t *Turn) {
 
 // admit gives the free places to the oldest writes whose subjects are free.
 func (q *Queue) admit() {
-	for next := q.waiting.Front(); next != nil && q.running < q.cfg.Places(); {
+	for next := q.waiting.Front(); next != nil && q.running < q.places(); {
 		t, _ := next.Value.(*Turn)
 		next = next.Next()
 		if q.subjects[t.Subject] {

@@ -39,6 +39,7 @@ func enter(t *testing.T, q *admission.Queue, w admission.Write) chan outcome {
 	ended := make(chan outcome, 1)
 	go func() {
 		began := time.Now()
+		w.Arrived = began
 		turn, err := q.Enter(t.Context(), w)
 		ended <- outcome{turn, err, time.Since(began)}
 	}()

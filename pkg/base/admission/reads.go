@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,8 @@ const (
 // Reads notices when reads pile up, so that writes can leave the disk to them. The zero value is ready to use.
 type Reads struct {
 	piledUp atomic.Pointer[time.Time]
+	// elsewhere counts the running reads that wait for another service, and so need no disk.
+	elsewhere atomic.Int32
 
 	mu sync.Mutex
 	// Time passes in periods of at least slowRead. Of the running reads, the recent ones began in the current period.
@@ -33,7 +36,7 @@ func (r *Reads) Begin(now time.Time) Period {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now.Sub(r.periodBegan) >= slowRead {
-		if r.running-r.recent > fewReads {
+		if r.running-r.recent-int(r.elsewhere.Load()) > fewReads {
 			r.piledUp.Store(new(now))
 		}
 		r.period++
@@ -60,4 +63,21 @@ func (r *Reads) End(began Period) {
 func (r *Reads) PileUp() bool {
 	at := r.piledUp.Load()
 	return at != nil && time.Since(*at) < GiveWayFor
+}
+
+type readsKey struct{}
+
+// With returns the context of a running read, for [Elsewhere].
+func (r *Reads) With(ctx context.Context) context.Context {
+	return context.WithValue(ctx, readsKey{}, r)
+}
+
+// Elsewhere notes that a context's read waits for another service, until the result is called.
+func Elsewhere(ctx context.Context) (back func()) {
+	r, isRead := ctx.Value(readsKey{}).(*Reads)
+	if !isRead {
+		return func() {}
+	}
+	r.elsewhere.Add(1)
+	return func() { r.elsewhere.Add(-1) }
 }

@@ -14,17 +14,22 @@ func TestOnlyManySlowReadsPileUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		readers int
 		each    time.Duration
-		want    bool
+		// elsewhere means that the reads wait for an authorizer.
+		elsewhere, want bool
 	}{
-		"many quick ones": {200, 5 * time.Millisecond, false},
-		"few slow ones":   {4, 200 * time.Millisecond, false},
-		"many slow ones":  {20, 200 * time.Millisecond, true},
+		"many quick ones":   {200, 5 * time.Millisecond, false, false},
+		"few slow ones":     {4, 200 * time.Millisecond, false, false},
+		"many slow ones":    {20, 200 * time.Millisecond, false, true},
+		"a slow authorizer": {20, 200 * time.Millisecond, true, false},
 	} {
 		bubbletest.Run(t, func(t *testing.T) {
 			var reads admission.Reads
 			for range time.Second / (c.each / time.Duration(c.readers)) {
 				began := reads.Begin(time.Now())
 				time.AfterFunc(c.each, func() { reads.End(began) })
+				if c.elsewhere {
+					time.AfterFunc(c.each, admission.Elsewhere(reads.With(t.Context())))
+				}
 				time.Sleep(c.each / time.Duration(c.readers))
 			}
 			require.Equal(t, c.want, reads.PileUp(), name)

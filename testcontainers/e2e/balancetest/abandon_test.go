@@ -63,3 +63,45 @@ func TestProxiesPassOnThatAClickWasAbandoned(t *testing.T) {
 		require.NoError(t, paused.Start(t.Context()))
 	}
 }
+
+// The paused instance keeps the connection open, as behind a platform that passes on no disconnect.
+func TestAClickThatAPausedInstanceFindsLosesToALaterOne(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, containers.SharedPostgres(t))
+	requireTheLastClickWins(t, w.likectl.Serve(t, w.args...), w.likectl.Serve(t, w.args...), w.token(t, 7, auth.User))
+}
+
+func TestTier3OrdersClicksByTheirArrival(t *testing.T) {
+	w := newWorld3(t, fleet.Build(t), shared3(t))
+	serve := func() *fleet.Server {
+		return w.likectl.Serve(t, append([]string{"--data", w.data(t), "--roles", "api,aggregator"}, w.args...)...)
+	}
+	user, err := w.tokens.Mint(7, auth.User, time.Hour)
+	require.NoError(t, err)
+	requireTheLastClickWins(t, serve(), serve(), user)
+}
+
+func requireTheLastClickWins(t *testing.T, paused, other *fleet.Server, user string) {
+	const body = `{"item_id":"1","item_type":"post"}`
+	require.NoError(t, paused.Pause())
+	late := make(chan fleet.Response)
+	go func() {
+		response, _ := fleet.Client{Token: user}.Send(t.Context(), http.MethodPost, paused.URL+"/v1/like", body)
+		late <- response
+	}()
+	require.Eventually(t, func() bool { return hasUnreadRequest(paused) }, time.Minute, 5*time.Millisecond)
+
+	time.Sleep(500 * time.Millisecond)
+	unlike := answered(t, http.MethodDelete, other.URL+"/v1/like", user, body)
+	require.Less(t, unlike.Status, 300)
+	require.NoError(t, paused.Signal(syscall.SIGCONT))
+
+	// From tier 3 on, a write that skips its read cannot tell.
+	like := <-late
+	require.Regexp(t, `"status":"(superseded|accepted)"`, like.Body)
+	require.NoError(t, paused.Stop())
+	for range 20 {
+		require.Zero(t, answered(t, http.MethodGet, countURL(other.URL, 1), user, "").likesOf(t))
+		time.Sleep(100 * time.Millisecond)
+	}
+}

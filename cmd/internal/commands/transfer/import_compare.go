@@ -26,10 +26,11 @@ const (
 	serviceDelay = 5 * time.Second
 )
 
-// sourceDelay is how long a click may take from its timestamp in the service to the source. A write gets that timestamp
-// after its wait in a burst, and then has the time of one request. The command may lack the servers' own setting.
+// sourceDelay is how long a click may take from its timestamp in the service to the source. That timestamp is its arrival,
+// so its wait in a burst counts. The command may lack the servers' own settings.
 func sourceDelay(cfg config.Config) time.Duration {
-	return max(cfg.HTTP.RequestTimeout, config.Default().HTTP.RequestTimeout) + commitDelay
+	own, usual := cfg.HTTP, config.Default().HTTP
+	return max(own.MaxWriteWait, usual.MaxWriteWait) + max(own.RequestTimeout, usual.RequestTimeout) + commitDelay
 }
 
 // fewUnlikes is the number of likes that a repair may remove without --max-unlikes.
