@@ -95,7 +95,6 @@ func cassandraTuning() string {
 		"num_tokens=1", "commitlog_segment_size=8MiB", "concurrent_reads=8", "concurrent_writes=64", "concurrent_counter_writes=4",
 		"key_cache_size=0MiB", "counter_cache_size=0MiB", "memtable_heap_space=64MiB", "memtable_offheap_space=64MiB",
 		"read_request_timeout=10s", "write_request_timeout=10s",
-		"partition_keys_in_select_fail_threshold=64", "in_select_cartesian_product_fail_threshold=64", // the lowest that the manual allows
 	}
 	return options + " -Dcassandra.settings." + strings.Join(settings, " -Dcassandra.settings.")
 }

@@ -27,7 +27,7 @@ type heldBuild struct {
 	db, old *pgx.Conn
 }
 
-func connectTo(t *testing.T, dsn string, statements string) *pgx.Conn {
+func connectTo(t *testing.T, dsn, statements string) *pgx.Conn {
 	db, err := pgx.Connect(t.Context(), dsn)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = db.Close(context.Background()) })

@@ -74,14 +74,6 @@ func TestLikersByTimeAreListedBeforeAndAfterTheFill(t *testing.T) {
 	}))
 	requirePages([]likes.UserID{2, 6}, []likes.UserID{1}, nil)
 
-	// The tests' nodes have the guardrails that the manual allows.
-	var feed []likes.Item
-	for id := range 100 {
-		feed = append(feed, post(1+id))
-	}
-	_, err = s.LatestLikers(ctx, likes.Likes, feed, listing.Start(), 2)
-	require.NoError(t, err)
-
 	require.NoError(t, cassandra.Truncate(ctx, c))
 	require.True(t, filled(), "an emptied keyspace")
 

@@ -51,10 +51,13 @@ func (l *listener) addSoon(raw net.Conn) *Conn {
 		if c := l.add(raw); c != nil {
 			return c
 		}
-		if !l.closeIdle() && time.Since(l.added) > patience {
+		if l.closeIdle() {
+			continue
+		}
+		if time.Since(l.added) > patience {
 			return nil
 		}
-		time.Sleep(200 * time.Microsecond)
+		<-time.After(time.Millisecond)
 	}
 }
 

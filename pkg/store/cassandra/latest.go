@@ -101,7 +101,7 @@ func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, items []likes
 	const cql = "SELECT item_id, liked_at, user_id FROM item_latest WHERE counter = ? AND item_type = ? AND item_id IN ? AND stripe IN ? " +
 		"AND (liked_at, user_id) < (?, ?) PER PARTITION LIMIT ?"
 	stripes := s.allStripes()
-	groups := byPartition(len(items), max(1, perStatement/len(stripes)), func(i int) likes.ItemType { return items[i].Type })
+	groups := latestReads(items, len(stripes))
 	pages := make([][]likes.Member, len(items))
 	err = s.readLikers(ctx, "read the latest likers", len(groups), func(ctx context.Context, on *gocql.Session, g int) error {
 		itemType := items[groups[g][0]].Type
@@ -127,6 +127,11 @@ func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, items []likes
 		return rows.Close()
 	})
 	return pages, err
+}
+
+// latestReads divides the items among statements, each of which reads all their stripes.
+func latestReads(items []likes.Item, stripes int) [][]int {
+	return byPartition(len(items), max(1, perStatement/stripes), func(i int) likes.ItemType { return items[i].Type })
 }
 
 // scanLatest is LatestLikers for a keyspace that [FillByTime] has yet to index. It reads all edges of each item.
