@@ -11,7 +11,7 @@ import (
 
 // reservedName matches the files and folders that likectl keeps in a data folder. Other names are free, because the folder
 // may be a container's only volume.
-var reservedName = regexp.MustCompile(`^(likes\.db(-wal|-shm|-journal|\.open)?|secret(\.retired)?|lock|text-users|spool|kafka|regions|` +
+var reservedName = regexp.MustCompile(`^(likes\.db(-wal|-shm|-journal|\.open)?|secret(\.retired-\w+)?|lock|text-users|spool|kafka|regions|` +
 	`(server|store|migration|rules|feed-end)(\.last|\.postgres)?\.json)$`)
 
 // CheckOutFiles fails if writing to one of the paths would damage a data folder: the given one, or any with a store or a server.

@@ -98,16 +98,19 @@ func TestTheSecretRotatesWhateverInstanceRestarts(t *testing.T) {
 func TestARotationLeavesNoSecretThatARestoreWouldUse(t *testing.T) {
 	for _, dsn := range []string{"", containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)} {
 		data := t.TempDir()
-		start := func(secret, second string) {
+		try := func(secret, second string) error {
 			t.Setenv("LIKECTL_SECRET", secret)
 			cfg, err := config.Load("", map[string]any{
 				"postgres.dsn": dsn, "data": data, "auth.second_secret": second, "listen": "127.0.0.1:0", "admin_listen": "127.0.0.1:0",
 			})
 			require.NoError(t, err)
 			s, err := Open(t.Context(), cfg, slog.New(slog.DiscardHandler), false)
-			require.NoError(t, err)
-			require.NoError(t, s.Close(t.Context()))
+			if err != nil {
+				return err
+			}
+			return s.Close(t.Context())
 		}
+		start := func(secret, second string) { require.NoError(t, try(secret, second)) }
 
 		start("", "")
 		file, err := os.ReadFile(datadir.SecretIn(data))
@@ -120,8 +123,9 @@ func TestARotationLeavesNoSecretThatARestoreWouldUse(t *testing.T) {
 		require.FileExists(t, datadir.SecretIn(data))
 
 		start(fresh, "")
+		require.ErrorContains(t, try("", ""), "LIKECTL_SECRET")
 		require.NoFileExists(t, datadir.SecretIn(data))
-		retired, err := os.ReadFile(datadir.SecretIn(data) + ".retired")
+		retired, err := os.ReadFile(datadir.SecretIn(data) + ".retired-" + datadir.Fingerprint(file))
 		require.NoError(t, err)
 		require.Equal(t, file, retired)
 	}

@@ -89,14 +89,13 @@ func DiagnoseRules(ctx context.Context, own config.Config) (served config.Config
 }
 
 func (e *InheritedError) findings(own config.Config) []doctor.Finding {
-	if !e.Notable() {
-		return nil
-	}
-
 	all := []doctor.Finding{{
 		Check: "inherited rules", State: doctor.Warn, Found: e.Error(), Means: "they keep their recorded values",
 		Do: "to state them, put these lines into your file, in place of its own for these keys:\n\n" + e.Config.Lines(e.Keys),
 	}}
+	if !e.Notable() {
+		all[0].State = doctor.OK
+	}
 	if lines := own.LinesToUndo(e.Config, e.Keys); lines != "" {
 		all = append(all, doctor.Finding{
 			Check: "defaults", State: doctor.OK, Found: "inherited rules can return to their defaults",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
 
 	"likectl/pkg/base/retry"
 	"likectl/pkg/base/usageerr"
@@ -51,6 +52,8 @@ func (a *Assembly) LoadSecret(ctx context.Context, adopt bool) error {
 			"if the data folder does not outlast a restart, first set LIKECTL_SECRET to the output of `openssl rand -hex 32`")
 		if err == nil {
 			a.retireSecret()
+		} else if missing && errors.Is(err, postgres.ErrOtherSecret) {
+			_ = os.Remove(datadir.SecretIn(a.Config.Data)) // it was just made, and has signed nothing
 		}
 		return err
 	})

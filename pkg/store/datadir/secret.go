@@ -82,7 +82,7 @@ func RetireSecret(path string, inUse ...[]byte) (string, error) {
 		return "", nil
 	}
 
-	retired := SecretIn(path) + ".retired"
+	retired := SecretIn(path) + ".retired-" + Fingerprint(own)
 	return retired, os.Rename(SecretIn(path), retired)
 }
 
