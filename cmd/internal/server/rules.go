@@ -42,28 +42,6 @@ func (s *Server) restoreRules(ctx context.Context) {
 	job.Run(ctx, func(ctx context.Context) error { return s.assembly().RestoreRules(ctx) })
 }
 
-// checkVotes removes the extra votes in a new group.
-func (s *Server) checkVotes(ctx context.Context) {
-	job := lifecycle.Job{
-		Name:    "votes",
-		Warning: "could not check a new group for users with several votes; requests are not affected",
-		Log:     s.log,
-		Every:   restoreEvery,
-	}
-
-	// After an outage, the other servers seem gone until their next heartbeat. So they must agree twice in a row.
-	neededBefore := false
-	job.Run(ctx, func(ctx context.Context) error {
-		needed, err := s.assembly().NeedsVoteCheck(ctx)
-		confirmed := needed && neededBefore
-		neededBefore = needed
-		if err != nil || !confirmed {
-			return err
-		}
-		return s.assembly().CheckVotes(ctx)
-	})
-}
-
 func (s *Server) recordRules(ctx context.Context) {
 	a := s.assembly()
 	if err := a.Tier.WhenAnswered(ctx, a.RecordServer); err != nil { // not fatal: a read-only database can still serve reads

@@ -76,7 +76,9 @@ func TestABackupOfTier4KeepsOneVoteOfASwitch(t *testing.T) {
 }
 
 func TestANewGroupKeepsEachUsersLatestVote(t *testing.T) {
-	t.Parallel()
+	usual := voteGrace
+	voteGrace = 2 * restoreEvery
+	t.Cleanup(func() { voteGrace = usual })
 	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
 	data := t.TempDir()
 	serve := func(running *testing.T, group string) caller {
@@ -100,10 +102,13 @@ func TestANewGroupKeepsEachUsersLatestVote(t *testing.T) {
 		require.NoError(running, os.Mkdir(filepath.Join(data, "vote"), 0o700))
 		require.NoError(running, os.Link(datadir.SecretIn(data), datadir.SecretIn(filepath.Join(data, "vote"))))
 		grouped = serve(t, "vote")
-		time.Sleep(3 * restoreEvery)
-		require.Contains(running, counts(grouped), `{"up":2,"down":1}`, "a canary removes nothing")
+		needed, err := grouped.s.assembly().NeedsVoteCheck(t.Context())
+		require.NoError(running, err)
+		require.False(running, needed, "a canary removes nothing")
 	})
 
+	alone := time.Now()
 	repaired := func() bool { return strings.Contains(counts(grouped), `{"up":1,"down":1}`) }
 	require.Eventually(t, repaired, 2*time.Minute, 100*time.Millisecond)
+	require.Greater(t, time.Since(alone), voteGrace, "the other server may only be restarting")
 }

@@ -41,33 +41,41 @@ func (a *Assembly) NeedsVoteCheck(ctx context.Context) (bool, error) {
 	return slices.Equal(running, []string{a.RulesDigest()}), err
 }
 
-// CheckVotes leaves each user only their latest vote in a group, at the pace of the scheduled reconciliation.
-func (a *Assembly) CheckVotes(ctx context.Context) error {
+// CountExtraVotes returns how many votes a user has beside a later one in their group. It returns 0 if another server has
+// just begun to count.
+func (a *Assembly) CountExtraVotes(ctx context.Context) (int64, error) {
 	isTurn, err := a.Tier.JobLocks.LockRound(ctx, regroupedNote, time.Minute)
 	if err != nil || !isTurn {
-		return err
+		return 0, err
 	}
+	return a.resolveVotes(ctx, true)
+}
+
+// RemoveExtraVotes leaves each user only their latest vote in a group, and returns how many it has removed.
+func (a *Assembly) RemoveExtraVotes(ctx context.Context) (int64, error) {
+	return a.resolveVotes(ctx, false)
+}
+
+// resolveVotes goes at the pace of the scheduled reconciliation. It ends the check unless extra votes remain.
+func (a *Assembly) resolveVotes(ctx context.Context, dryRun bool) (int64, error) {
 	db := a.Databases.Tables()[0]
 	regrouped, err := db.Note(ctx, regroupedNote)
 	if err != nil {
-		return err
+		return 0, err
 	}
 
 	conflicts := a.Conflicts()
 	if err := conflicts.Barrier(ctx); err != nil { // the log may have votes that were cast under the earlier rules
-		return err
+		return 0, err
 	}
-	removed, err := conflicts.Resolve(ctx, nil, false, pace.New(a.Config.Reconcile.MaxRate).Wait)
-	if removed > 0 {
-		a.log.Warn("counters with data were put into a group, so each user keeps only their latest vote in it", "removed", removed)
-	}
-	if err != nil {
-		return err
+	extra, err := conflicts.Resolve(ctx, nil, dryRun, pace.New(a.Config.Reconcile.MaxRate).Wait)
+	if err != nil || dryRun && extra > 0 {
+		return extra, err
 	}
 
 	latest, err := db.Note(ctx, regroupedNote)
 	if err != nil || latest != regrouped {
-		return err
+		return extra, err
 	}
-	return db.SetNote(ctx, regroupedNote, "")
+	return extra, db.SetNote(ctx, regroupedNote, "")
 }
