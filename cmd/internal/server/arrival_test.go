@@ -41,7 +41,7 @@ func TestALikeThatWaitsDoesNotUndoALaterUnlikeOnAnotherInstance(t *testing.T) {
 	go func() { answers <- busy.call("POST", "/v1/like", post("a")) }()
 	require.Eventually(t, func() bool { return busy.s.host.Serving().API.Waiting() == 1 }, time.Minute, time.Millisecond)
 
-	time.Sleep(laterClick)
+	<-time.After(laterClick)
 	idle.write("DELETE", "/v1/like", post("a"))
 	_, err = holder.Exec(t.Context(), "commit")
 	require.NoError(t, err)
@@ -56,7 +56,7 @@ func TestAVoteThatHasWaitedLosesAtEveryTier(t *testing.T) {
 			t.Parallel()
 			ann := writers{caller{t, serveText(t, setup, withVotes)[0], "ann"}}
 			arrived := time.Now()
-			time.Sleep(laterClick)
+			<-time.After(laterClick)
 			ann.write("POST", "/v1/like", post("a", `"counter":"down"`))
 
 			up := likes.Edge{Counter: likes.ConfiguredCounter(10, false), Item: ann.item("a"), User: ann.userID("ann")}

@@ -91,7 +91,7 @@ func requireTheLastClickWins(t *testing.T, paused, other *fleet.Server, user str
 	}()
 	require.Eventually(t, func() bool { return hasUnreadRequest(paused) }, time.Minute, 5*time.Millisecond)
 
-	time.Sleep(500 * time.Millisecond)
+	<-time.After(500 * time.Millisecond) // only clicks that far apart have an order
 	unlike := answered(t, http.MethodDelete, other.URL+"/v1/like", user, body)
 	require.Less(t, unlike.Status, 300)
 	require.NoError(t, paused.Signal(syscall.SIGCONT))
@@ -100,8 +100,7 @@ func requireTheLastClickWins(t *testing.T, paused, other *fleet.Server, user str
 	like := <-late
 	require.Regexp(t, `"status":"(superseded|accepted)"`, like.Body)
 	require.NoError(t, paused.Stop())
-	for range 20 {
+	for began := time.Now(); time.Since(began) < 2*time.Second; { // longer than the log takes to be applied
 		require.Zero(t, answered(t, http.MethodGet, countURL(other.URL, 1), user, "").likesOf(t))
-		time.Sleep(100 * time.Millisecond)
 	}
 }

@@ -97,7 +97,7 @@ func sendBurst(t *testing.T, url, token string) <-chan map[int]int {
 		statuses := map[int]int{}
 		for i, transport := range transports {
 			all.Go(func() {
-				time.Sleep(time.Duration(i) * 2 * time.Second / likers)
+				<-time.After(time.Duration(i) * 2 * time.Second / likers)
 				client := fleet.Client{Token: token, HTTP: &http.Client{Transport: transport, Timeout: 30 * time.Second}}
 				response, _ := client.Send(t.Context(), http.MethodPost, url+"/v1/like", fmt.Sprintf(`{"item_type":"post","item_id":"1","user_id":"%d"}`, 1+i))
 				mu.Lock()
