@@ -107,11 +107,14 @@ func (p planner) checkAdded(target config.Config, recorded profile.Policy) {
 	}
 }
 
+// IsNormalForm reports whether a key sets the normal form of text ids, which every new store has.
+func IsNormalForm(key string) bool { return key == "ids.nfc" || key == "ids.lowercase_uuids" }
+
 // checkLacking reports the recorded settings that a server would not get with the target. The running servers keep them.
 func (p planner) checkLacking(target config.Config, recorded profile.Rules) {
 	from, to := p.Route[0], p.Route[len(p.Route)-1]
 	addsRegions := !to.Embedded && len(to.RegionsBeyond(from)) > 0
-	missing := target.Missing(recorded)
+	missing := slices.DeleteFunc(target.Missing(recorded), IsNormalForm) // a new region takes that from home
 	lifted := target.Lifts(recorded)
 	if differing := slices.Concat(missing, lifted); addsRegions && len(differing) > 0 {
 		p.Fail("target rules", fmt.Sprintf("%s lacks or lifts %s", target.File(), strings.Join(differing, ", ")),

@@ -223,6 +223,11 @@ func TestFailover(t *testing.T) {
 	o.add(ap, four, three)
 	stopAP := o.traffic(ap)
 
+	// No file names the normal form of ids, so a new region has taken it from home. The oracle would notice a like that stays.
+	const uuid = "0192F6A1-7C3E-7DEF-8123-456789ABCDEF"
+	o.answers(t, http.StatusOK, http.MethodPost, eu.server.URL+"/v1/like", likeOf(uuid, "owned"))
+	o.answers(t, http.StatusOK, http.MethodDelete, eu.server.URL+"/v1/like", likeOf(strings.ToLower(uuid), "owned"))
+
 	o.restrict(eu, "before")
 	stopUS()
 	require.NoError(t, us.server.Kill())

@@ -5,10 +5,12 @@ import (
 	"os"
 
 	"likectl/cmd/internal/service/settings"
+	"likectl/migrate"
 	"likectl/pkg/base/cache/journal"
 	"likectl/pkg/base/usageerr"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
+	"likectl/pkg/likes"
 	"likectl/pkg/serving/spool"
 	"likectl/pkg/store/sqlstore/tables"
 	"likectl/tiers/tier2"
@@ -94,14 +96,15 @@ func Key[T ~int64](ctx context.Context, codec ids.Codec, kind ids.Kind, mode ids
 // inherits. A region takes that of the home region.
 func (a *Assembly) withNormalForm(ctx context.Context, recorded ids.Text) (ids.Text, error) {
 	isFirstUse := a.Config.IDs.Text().Any() && !recorded.Any()
-	if !isFirstUse || a.rulesGuessed || a.options.Restore {
+	isStated := a.own.States("ids.nfc") && a.own.States("ids.lowercase_uuids")
+	if !isFirstUse || isStated || a.options.Restore {
 		return recorded, nil
 	}
 
 	if a.Config.Region != a.Config.Home() {
-		home := peekRecorded(ctx, a.Config.In(a.Config.Regions[0])).IDs
-		if home.Any() {
-			return ids.Text{NFC: home.NFC, LowercaseUUIDs: home.LowercaseUUIDs}, nil
+		home, err := idsOfHome(ctx, a.Config)
+		if err != nil || home.Any() {
+			return ids.Text{NFC: home.NFC, LowercaseUUIDs: home.LowercaseUUIDs}, err
 		}
 	}
 
@@ -111,4 +114,22 @@ func (a *Assembly) withNormalForm(ctx context.Context, recorded ids.Text) (ids.T
 		return recorded, err
 	}
 	return ids.Text{NFC: true, LowercaseUUIDs: true}, nil
+}
+
+// idsOfHome returns the home region's recorded settings for ids.
+func idsOfHome(ctx context.Context, cfg config.Config) (ids.Text, error) {
+	var home *recorded
+	err := peek(ctx, cfg.In(cfg.Regions[0]), func(_ migrate.Registry, all []peeked) error {
+		rec, err := readRecorded(ctx, all[0].Tables())
+		home = &rec
+		return err
+	})
+	if err != nil {
+		return ids.Text{}, err
+	}
+	if home == nil {
+		return ids.Text{}, likes.Errorf(likes.ErrUnavailable, "the home region %s does not respond, and this one has yet to learn how it spells text ids; "+
+			"nothing was changed; try again when it is back, or set ids.nfc and ids.lowercase_uuids as they are there", cfg.Home())
+	}
+	return home.IDs, nil
 }

@@ -36,9 +36,9 @@ func (e *InheritedError) Error() string {
 	return "the store has settings that the configuration lacks: " + strings.Join(e.Keys, ", ")
 }
 
-// Notable reports whether more is inherited than the normal form of text ids, which every new store has.
+// Notable reports whether more is inherited than the normal form of text ids.
 func (e *InheritedError) Notable() bool {
-	return slices.ContainsFunc(e.Keys, func(key string) bool { return key != "ids.nfc" && key != "ids.lowercase_uuids" })
+	return slices.ContainsFunc(e.Keys, func(key string) bool { return !planner.IsNormalForm(key) })
 }
 
 // ruleSource says where a tier's rules have come from.
@@ -152,7 +152,7 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 func (a *Assembly) followRules(ctx context.Context) error {
 	a.rulesGuessed = !a.Stores.Answered()
 	rec, err := a.lastRecorded(ctx)
-	if err == nil {
+	if err == nil && !a.rulesGuessed {
 		rec.IDs, err = a.withNormalForm(ctx, rec.IDs)
 	}
 	switch {
@@ -222,6 +222,9 @@ func (a *Assembly) CheckRules(ctx context.Context) error {
 	}
 	rec, err := readRecorded(ctx, a.Databases.Tables()[0])
 	if err != nil {
+		return err
+	}
+	if rec.IDs, err = a.withNormalForm(ctx, rec.IDs); err != nil {
 		return err
 	}
 	next, err := rec.forServer(a.own, a.Base, &r)
