@@ -47,7 +47,8 @@
 //     acknowledged nor replayed until that time has passed.
 //   - R9: An operation with an uncertain commit is spooled, but acknowledged
 //     only after that commit's deadline. Until then its instance holds back
-//     other writes to the edge.
+//     other writes to the edge. A late commit would otherwise undo a click that
+//     its timestamp cannot order, as on an edge whose clock is in the future.
 //
 // Package localcache has the rules for announcing and polling changed counts, and package fallback those for reading the primary
 // while the cache is bypassed.

@@ -26,7 +26,7 @@ func (p primary) Commit(ctx context.Context, c store.Commit, answers []store.Wri
 		for i, w := range c.Writes {
 			key := store.Key{Counter: w.Edge.Counter, Item: w.Edge.Item}
 			old := p.edges[w.Edge]
-			out[i].Superseded = c.Supersedes(w, old)
+			out[i].Superseded = p.broken != noFence && c.Supersedes(w, old) // that rule is for edges whose clocks show no order
 			if out[i].Superseded {
 				w = w.Repeating(old)
 			}

@@ -3,7 +3,7 @@
 //
 // This reduction, called folding, is required because one SQL statement cannot modify a row twice. Callers cannot
 // observe it: the outcomes, the counts and the final state of each edge are the same as if the mutations had run one
-// by one, in order. A mutation that has arrived before an earlier one of its edge changes nothing.
+// by one, in order. A mutation that has arrived well before an earlier one of its edge changes nothing.
 package fold
 
 import (
@@ -22,7 +22,7 @@ type Folder struct {
 	itemOf []int32 // for each write, the index of its item
 
 	arrived   []time.Time // for each write, the arrival of its latest mutation
-	overtaken []bool      // for each mutation, whether it arrived before one that precedes it in the batch
+	overtaken []bool      // for each mutation, whether it arrived well before one that precedes it in the batch
 
 	writes  []store.Write
 	written []store.Written
@@ -57,14 +57,15 @@ func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Wr
 
 // stamp gives each write the timestamp of its last arrival, and finds the mutations that were overtaken on their way.
 func (f *Folder) stamp(ms []likes.Mutation, clock func() likes.Clock) {
+	margin := time.Duration(likes.ArrivalMargin.Micros()) * time.Microsecond
 	f.overtaken = slices.Grow(f.overtaken[:0], len(ms))[:len(ms)]
 	f.arrived = slices.Grow(f.arrived[:0], len(f.writes))[:len(f.writes)]
 	clear(f.arrived)
 
 	for i := range ms {
 		m, w := &ms[i], f.edgeOf[i]
-		f.overtaken[i] = !m.Arrived.IsZero() && m.Arrived.Before(f.arrived[w])
-		if !f.overtaken[i] {
+		f.overtaken[i] = !m.Arrived.IsZero() && f.arrived[w].Sub(m.Arrived) > margin
+		if m.Arrived.IsZero() || m.Arrived.After(f.arrived[w]) {
 			f.arrived[w] = m.Arrived
 			f.writes[w].Delay = m.Delay()
 		}

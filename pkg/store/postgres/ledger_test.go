@@ -162,7 +162,7 @@ func TestLedgerPlans(t *testing.T) {
 		"likectl_preload":         page,
 		"likectl_preload_by_item": page,
 		"likectl_first":           writes,
-		"likectl_issue_one":       "1::smallint, 1::smallint, 3, 7, 1, now(), true, array[gen_random_uuid()], '{}', now()",
+		"likectl_issue_one":       "1::smallint, 1::smallint, 3, 7, 1, now(), true, array[gen_random_uuid()], '{}', now(), 0",
 		"likectl_window":          writes + ", '{1}', '{1}', '{5}', '{2}'",
 	} {
 		_, err := r.conn.Exec(t.Context(), fmt.Sprintf("prepare planned_%s as %s", name, postgres.StatementSQL(name)))

@@ -116,6 +116,10 @@ func (r recorder) write(ctx context.Context, s likes.Service, g likes.Edge, like
 		e.Exact = false
 		r.h.End(&e)
 		return nil
+	case res.Err == nil && res.Outcome == likes.Superseded && exact: // it has only seen the opposite state
+		e.Kind, e.Liked = KindHas, res.Leaves(m.Op)
+		r.h.End(&e)
+		return nil
 	case res.Err == nil:
 		count := Event{
 			Client: r.client, Kind: KindCount, Call: call, N: res.Count.N, Version: res.Count.Version, Beside: true, Own: e.own(),

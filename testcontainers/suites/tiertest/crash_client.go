@@ -146,6 +146,9 @@ func (c *crashRun) write(ctx context.Context, n int, user likes.UserID, item lik
 		r, err = a.reply()
 	}
 	switch {
+	case err == nil && r.Status == "superseded" && r.Changed != nil: // it has only seen the opposite state
+		e.Kind, e.Liked = KindHas, !like
+		c.h.End(&e)
 	case err == nil && a.status == http.StatusOK:
 		if r.Changed != nil {
 			e.Exact, e.Changed = true, *r.Changed

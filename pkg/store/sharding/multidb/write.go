@@ -21,7 +21,7 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	ids := make([]int64, len(parts))
 	errs := runConcurrently(len(parts), func(i int) error {
 		p := parts[i]
-		mine := store.Commit{Replay: c.Replay, Writes: pick(p, c.Writes)}
+		mine := store.Commit{Replay: c.Replay, Writes: pick(p, c.Writes), Now: c.Now}
 		if c.Dirty != nil {
 			mine.Dirty = &ids[i]
 		}
