@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"net"
 	"os"
 	"strings"
@@ -148,7 +149,10 @@ func stagingRecipe(t *testing.T, broker string) {
 	staging.start("--adopt-secret")
 
 	require.Contains(t, staging.fails(2, "schema", "identity", "--new"), "a server is running")
-	require.NotContains(t, staging.run("migrate", "status", "--output", "json"), `"file"`)
+	var status struct{ Migration json.RawMessage }
+	require.NoError(t, json.Unmarshal([]byte(staging.run("migrate", "status", "--output", "json")), &status))
+	require.Contains(t, string(status.Migration), `"route"`)
+	require.NotContains(t, string(status.Migration), `"file"`)
 	staging.like("flo", "a")
 	staging.awaitLikes("a", 6)
 	o.like("gus", "c")

@@ -89,7 +89,7 @@ func (s served) views(t *testing.T) []string {
 	return slices.Sorted(strings.SplitSeq(strings.TrimSpace(text), "\n"))
 }
 
-func TestAProgramMustStateTheRecordedPolicy(t *testing.T) {
+func TestAProgramInheritsTheRecordedPolicy(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*/sqlite-rules.zip")
 	require.NoError(t, err)
@@ -97,8 +97,10 @@ func TestAProgramMustStateTheRecordedPolicy(t *testing.T) {
 	later, err := filepath.Glob("testdata/*/sqlite-scores.zip")
 	require.NoError(t, err)
 	for _, file := range append(files, later...) {
-		_, err := inprocess.Open(t.Context(), likesqlite.Folder(unpack(t, file)), inprocess.Options{Top: true})
-		require.ErrorIs(t, err, likectl.ErrInvalid)
-		require.ErrorContains(t, err, `RefuseOwn: []string{"likes"}`)
+		s, err := inprocess.Open(t.Context(), likesqlite.Folder(unpack(t, file)), inprocess.Options{})
+		require.NoError(t, err)
+		_, err = s.Like(t.Context(), "cook", likectl.Item{Type: "post", ID: "soup"})
+		require.ErrorContains(t, err, "own items")
+		require.NoError(t, s.Close(t.Context()))
 	}
 }
