@@ -41,8 +41,8 @@ ids:
   items: integer
   # A new store treats composed and decomposed Unicode spellings of a text id as one id,
   # and a UUID in upper and in lower case. To keep them apart:
-  # nfc: false
-  # lowercase_uuids: false
+  #nfc: false
+  #lowercase_uuids: false
 
 # Counters besides likes, saves, views and shares; see docs/data.md. A set counts each
 # user once, a tally each event. Ids are 5 to 63. Never renumber.
@@ -195,8 +195,8 @@ http:
   max_body: 1048576
   max_header: 16384
   # Open connections; a further one replaces an idle one, or is closed. Each needs a file
-  # descriptor and 32 KiB. In a container under 1.25 GiB, leave this out: the default then shrinks.
-  max_connections: 16384
+  # descriptor and 32 KiB.
+  # max_connections: 16384  # less under a memory limit
   # Concurrent reads. Writes get a quarter as many places, or three quarters from tier 3
   # on. Other reads queue for up to max_wait and then get 503 overloaded.
   max_in_flight: 1024

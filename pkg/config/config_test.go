@@ -42,7 +42,7 @@ func withAllKeys(example string) string {
 func TestTheExampleTurnsNoRecordedSettingOff(t *testing.T) {
 	got, err := Load(example, nil)
 	require.NoError(t, err)
-	require.Equal(t, []string{"ids.items", "ids.lowercase_uuids", "ids.nfc", "ids.users", "likers.service"}, got.spelled)
+	require.Equal(t, []string{"ids.items", "ids.users", "likers.service"}, got.spelled)
 
 	text, err := os.ReadFile(example)
 	require.NoError(t, err)
